@@ -19,6 +19,7 @@ from fournines.model.cloud import Cloud
 from fournines.services import services_in
 from fournines.services.protocols import Monitored
 from fournines.state import State
+from fournines.state.host_keys import HostKeys
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,6 +121,7 @@ def build(
             stages = limited(cloud, stages, fleet, only)
 
         def checked() -> None:
+            HostKeys(state.folder).share()
             shared_state.publish(cloud, state, fleet, without)
             startup.begin(site, (runner or own).checkpoint)
 

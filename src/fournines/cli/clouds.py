@@ -105,6 +105,7 @@ def connect(
 
     Hardware facts come from the last record, or with `gather` from the hosts. `limit`: the values of `--limit`.
     """
+    from fournines.cli.trust import first_contact
     from fournines.deploy import hardware
     from fournines.hosts.fleet import fleet
 
@@ -112,7 +113,10 @@ def connect(
     state = State(cloud.name)
     hosts = fleet(cloud, state)
     only = selected(cloud, limit)
-    return hardware.gather(cloud, hosts, state, only) if gather else hardware.recall(cloud, state), state, hosts
+    if not gather:
+        return hardware.recall(cloud, state), state, hosts
+    first_contact(state, hosts, only)
+    return hardware.gather(cloud, hosts, state, only), state, hosts
 
 
 def selected(cloud: Cloud, limit: Collection[str] | None) -> frozenset[str] | None:

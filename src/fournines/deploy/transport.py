@@ -17,7 +17,7 @@ from typing import Any, TypeVar, cast
 
 from fournines.deploy.redact import redacted
 from fournines.errors import HostError, NinesError, WaitError
-from fournines.hosts import Fleet, Host, timeout_factor
+from fournines.hosts import HOST_KEY_FAILED, Fleet, Host, timeout_factor, untrusted
 from fournines.parallel import AT_ONCE
 from fournines.programs import STDIN_LOADER, framed
 from fournines.state.masking import mask
@@ -30,10 +30,6 @@ _NICE_DEFAULT, _NICE_PROMPT = 10, 4
 takes minutes at 10."""
 
 _LOGIN_FAILURES = {
-    "Host key verification failed": (
-        "AGENT-HOST-KEY",
-        "if the host was reinstalled, remove its old key as ssh suggests; otherwise investigate",
-    ),
     "Permission denied (": ("AGENT-LOGIN-DENIED", "check user and key in the cloud file (provider, or the host's ssh)"),
     "sudo: ": ("AGENT-SUDO-DENIED", "give that user passwordless sudo for all commands"),
 }
@@ -149,6 +145,8 @@ def _call(
         # A harmless warning, which sudo prints until nines has written /etc/hosts.
         lines = (line for line in stderr if not line.startswith(b"sudo: unable to resolve host"))
         output = mask(b"".join(lines).decode(errors="replace")).strip()[-1000:]
+        if HOST_KEY_FAILED in output:
+            raise untrusted(host)
         code, remedy = next((failure for text, failure in _LOGIN_FAILURES.items() if text in output), _OTHER_FAILURE)
         raise HostError(host.name, f"no response (exit {status}): {output or 'no output'}", remedy, code=code)
     response = redacted(response, parsed)

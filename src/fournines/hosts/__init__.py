@@ -20,6 +20,8 @@ from fournines.errors import HostError, NinesError
 from fournines.state.masking import mask
 
 PowerState = Literal["on", "off"]
+HOST_KEY_FAILED = "Host key verification failed"
+"""ssh's message for an unknown or a changed key."""
 FENCE_SETTLE_S = 3.0
 """Seconds after which a fence agent has certainly seen a power-off. It polls once a second, and powers the host off
 again if it is back on before the next poll."""
@@ -111,6 +113,11 @@ def timeout_factor() -> int:
     return int(text)
 
 
+def untrusted(host: Host) -> HostError:
+    remedy = f"if it is new or was reinstalled: nines trust {host.name}; otherwise find out which machine answered"
+    return HostError(host.name, "its SSH host key is unknown or has changed", remedy, code="AGENT-HOST-KEY")
+
+
 def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float = 60) -> str:
     """Run a command on a host and return its standard output.
 
@@ -124,6 +131,8 @@ def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float =
         raise HostError(host.name, message, code="HOST-COMMAND-TIMEOUT") from None
     except OSError as error:
         raise HostError(host.name, f"cannot run {command[0]}: {error}", code="HOST-COMMAND-FAILED") from error
+    if done.returncode == 255 and HOST_KEY_FAILED in done.stderr:
+        raise untrusted(host)
     if done.returncode:
         output = mask(done.stderr.strip() or done.stdout.strip())[-1000:]
         message = f"exit {done.returncode}: {' '.join(command)[:200]}\n{output}"

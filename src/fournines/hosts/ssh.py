@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import shlex
+import subprocess
+import tempfile
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Literal
 
 from fournines.commands import capture
-from fournines.hosts import PowerState, run, timeout_factor
+from fournines.hosts import HOST_KEY_FAILED, PowerState, run, timeout_factor
 from fournines.hosts.ipmi import Ipmi
 from fournines.hosts.redfish import Redfish
 from fournines.model.cloud import Ssh as Access
+from fournines.state.host_keys import HostKeys
 
 # Drops everything but SSH, so that the fault can be undone at once; traffic bridged for guests still passes. The timer
 # that undoes it is armed first. A cut of single networks matches on the host's addresses there.
@@ -35,7 +40,8 @@ _RESTORE = """
 systemctl stop fournines-links.timer 2> /dev/null || true
 """
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-_CLEAN = ("env", "-i", f"PATH={_PATH}", "HOME=/root", "LANG=C.UTF-8")
+_CLEAN = f'env -i SSH_CONNECTION="$SSH_CONNECTION" PATH={_PATH} HOME=/root LANG=C.UTF-8'
+_SYSTEM_KNOWN_HOSTS = "/etc/ssh/ssh_known_hosts /etc/ssh/ssh_known_hosts2"
 # A socket address holds 108 bytes, and ssh first creates the socket under a name that is 17 bytes longer.
 _SOCKET_LENGTH = 108 - 17 - 1
 
@@ -47,13 +53,36 @@ def _option(path: Path | str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
+class OfferedKey:
+    """The host key that a server presented."""
+
+    kind: str
+    encoded: str
+    verdict: Literal["known", "unknown", "changed"]
+    """By the pinned key, or without one by the operator's known_hosts."""
+
+    @property
+    def text(self) -> str:
+        return f"{self.kind} {self.encoded}"
+
+    @property
+    def certificate(self) -> bool:
+        return "-cert-" in self.kind
+
+    @property
+    def fingerprint(self) -> str:
+        digest = hashlib.sha256(base64.b64decode(self.encoded)).digest()
+        return f"SHA256:{base64.b64encode(digest).decode().rstrip('=')}"
+
+
+@dataclass(frozen=True, slots=True)
 class SshHost:
     """A host reached over SSH."""
 
     name: str
     access: Access
     folder: Path
-    """Private folder in the cloud's state, for known_hosts and control sockets."""
+    """Private folder in the cloud's state, for control sockets."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str], kw_only=True)
     """Network name -> the host's address."""
     multiplexed: bool = field(default=True, kw_only=True)
@@ -76,16 +105,45 @@ class SshHost:
             "ConnectTimeout": str(5 * timeout_factor()),
             "ServerAliveInterval": str(3 * timeout_factor()),
             "ServerAliveCountMax": "3",
-            "StrictHostKeyChecking": "accept-new",
-            "UserKnownHostsFile": _option(self.folder / "known_hosts"),
-            "GlobalKnownHostsFile": "/dev/null",
+            "StrictHostKeyChecking": "yes",
+            "UpdateHostKeys": "no",
             "LogLevel": "ERROR",
+            **self._known_hosts(),
         }
         if self.access.key:
             options |= {"IdentityFile": _option(self.access.key), "IdentitiesOnly": "yes"}
         if socket := self._socket:
             options |= {"ControlMaster": "auto", "ControlPersist": "60", "ControlPath": _option(socket)}
         return [part for key, value in options.items() for part in ("-o", f"{key}={value}")]
+
+    def _known_hosts(self) -> dict[str, str]:
+        """A pinned key is the only one that counts. Without one, the operator's own files do."""
+        keys = HostKeys(self.folder.parent)
+        if file := keys.file_of(self.name):
+            only = {"GlobalKnownHostsFile": "/dev/null", "CheckHostIP": "no"}
+            return {"HostKeyAlias": self.name, "UserKnownHostsFile": _option(file), **only}
+        # ssh expands no % in this option.
+        return {"GlobalKnownHostsFile": f'"{keys.accepted_file}" {_SYSTEM_KNOWN_HOSTS}'}
+
+    def offered_key(self) -> OfferedKey | None:
+        """None if the host does not answer. Unless the key is known, the login ends before authentication."""
+        with tempfile.NamedTemporaryFile("r", prefix="nines-host-key-") as seen:
+            # One connection gives both the key and ssh's verdict on it. The first value of an option counts.
+            record = f"""KnownHostsCommand=/bin/sh -c 'echo "$1 $2" >"$0"' {_option(seen.name)} %t %K"""
+            argv = ["ssh", "-T", "-o", record, "-o", "ControlPath=none", *self._options(), *self._target()]
+            try:
+                done = capture(*argv, "--", "true", errors="replace", timeout=30 * timeout_factor())
+            except (OSError, subprocess.TimeoutExpired):
+                return None
+            kind, _, encoded = seen.read().strip().partition(" ")
+        if kind in ("", "NONE"):
+            return None
+        # A wrong user or key is reported by the first command, with its remedy.
+        if done.returncode == 0 or "Permission denied (" in done.stderr:
+            return OfferedKey(kind, encoded, "known")
+        if HOST_KEY_FAILED not in done.stderr:
+            return None
+        return OfferedKey(kind, encoded, "unknown" if "host key is known for" in done.stderr else "changed")
 
     def argv(self, command: Sequence[str]) -> list[str]:
         """The ssh command that runs `command` as root (through `sudo -n` for other users) in a clean environment."""
@@ -97,8 +155,8 @@ class SshHost:
 
     def _argv(self, terminal: str, command: Sequence[str]) -> list[str]:
         self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-        become = () if self.access.user == "root" else ("sudo", "-n", "--")
-        remote = shlex.join([*become, *_CLEAN, *command])
+        become = "" if self.access.user == "root" else "sudo -n -- "
+        remote = f"{become}{_CLEAN} {shlex.join(command)}"
         return ["ssh", terminal, *self._options(), *self._target(), "--", remote]
 
     def _target(self) -> list[str]:

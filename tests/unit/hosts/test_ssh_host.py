@@ -33,8 +33,7 @@ def test_ssh_never_prompts_or_hangs(tmp_path: Path) -> None:
     options = dict(argv[i + 1].split("=", 1) for i, word in enumerate(argv) if word == "-o")
     assert options["BatchMode"] == "yes"
     assert options["ConnectTimeout"] == "5"
-    assert options["StrictHostKeyChecking"] == "accept-new"
-    assert options["UserKnownHostsFile"] == str(tmp_path / "known_hosts")
+    assert options["StrictHostKeyChecking"] == "yes"
     assert options["IdentityFile"] == '"/keys/my key"'
     assert argv[argv.index("-p") : argv.index("--")] == ["-p", "2222", "-l", "root", "192.0.2.11"]
 

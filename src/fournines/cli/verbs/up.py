@@ -36,6 +36,7 @@ def up(
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
     from fournines.cli.regions import files
+    from fournines.cli.trust import first_contact
     from fournines.clients.demo import possible
     from fournines.deploy.lock import cloud_lock
     from fournines.hosts import lab
@@ -66,7 +67,9 @@ def up(
                 start_lab(other, State(other.name), observer, clouds)
     for each in clouds:
         state = State(each.name)
-        with cloud_lock(each, state, fleet(each, state), "up"), watch(f"up {each.name}") as observer:
+        hosts = fleet(each, state)
+        first_contact(state, hosts)
+        with cloud_lock(each, state, hosts, "up"), watch(f"up {each.name}") as observer:
             built.append(bring_up(each, state, observer, began, guest=not no_guest, regions=clouds, accepted=problems))
     running, *regions = built
     if as_json:

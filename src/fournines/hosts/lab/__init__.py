@@ -43,6 +43,7 @@ from fournines.hosts.lab.names import Names
 from fournines.hosts.lab.wiring import Nic
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State
+from fournines.state.host_keys import HostKeys
 
 __all__ = ["down", "exists", "extend", "leftovers", "power", "running", "ssh_key", "up"]
 
@@ -343,9 +344,9 @@ def down(name: str, state: State, observer: Observer, keep_data: bool = False) -
 
 
 def _remove_data(state: State) -> None:
-    for path in (state.lab / "bmc.json", state.folder / "ssh" / "known_hosts"):
-        # New hosts have new SSH host keys.
-        path.unlink(missing_ok=True)
+    (state.lab / "bmc.json").unlink(missing_ok=True)
+    # New hosts have new SSH host keys.
+    HostKeys(state.folder).forget()
     shutil.rmtree(state.lab / "luns", ignore_errors=True)
     shutil.rmtree(added_packages.folder(state), ignore_errors=True)
     # Rename first, so that a killed run leaves no half-deleted host that could boot.

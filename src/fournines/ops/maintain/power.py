@@ -119,7 +119,9 @@ def _await_login(site: Site, names: Collection[str]) -> None:
     def unreachable(name: str) -> bool:
         try:
             site.run(name, _LOGIN)
-        except HostError:
+        except HostError as error:
+            if error.code == "AGENT-HOST-KEY":
+                raise
             return True
         return False
 
