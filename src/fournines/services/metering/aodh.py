@@ -5,7 +5,6 @@ The evaluators need no coordinator: each claims an alarm with a compare-and-swap
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping
 
 from pydantic import IPvAnyNetwork, PositiveInt
@@ -17,7 +16,7 @@ from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services.metering import ceilometer, credentials, prometheus
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import database, oslo, outbound
 from fournines.services.openstack.common.base import BUS, NEEDS, LightApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
@@ -25,7 +24,7 @@ from fournines.services.protocols import Predicted
 from fournines.state import Vault
 
 _CONF = "/etc/aodh/aodh.conf"
-_WEBHOOKS = "/etc/aodh/fournines-webhooks.json"
+_WEBHOOKS = "/etc/aodh/fournines-outbound.json"
 _APPLICATION = "/usr/local/lib/fournines/aodh_api.py"
 _EVALUATOR = "/usr/local/lib/fournines/aodh_evaluator.py"
 _EVALUATION_S = 15
@@ -75,7 +74,7 @@ class Aodh(OpenStack, Scheduled, Predicted):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from credentials.with_session_options(super().resources(cloud, host, vault))
         yield File(path=_APPLICATION, content=on_host("aodh_api.py"))
-        yield File(path=_WEBHOOKS, content=json.dumps(webhook_rules(cloud)) + "\n")
+        yield _webhook_rules(cloud)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         return {
@@ -100,24 +99,13 @@ class Aodh(OpenStack, Scheduled, Predicted):
         }
 
 
-def webhook_rules(cloud: Cloud) -> list[tuple[str, int, bool]]:
-    """The `rules` of `alarm_rule.may_call`."""
-    vips = list(dict.fromkeys([cloud.vip, *(str(each.address) for each in cloud.public_vips)]))
-    heat = [each.vip_port for name, each in cloud.endpoints.items() if name in ("heat", "heat-cfn")]
-    hosts = [host.addresses["external"] for host in cloud.hosts if "external" in host.addresses]
-    internal = [each for name, each in cloud.networks.items() if name != "external"]
-    return [
-        *((str(network), 0, True) for network in _options(cloud).webhook_networks),
-        *((vip, port, True) for vip in vips for port in heat),
-        *((str(address), 0, False) for address in (*vips, *hosts)),
-        *(
-            (str(cidr), 0, False)
-            for each in internal
-            for cidr in (*(one.cidr for one in each.subnets), each.cidr6)
-            if cidr
-        ),
-        *((str(each.cidr), 0, True) for each in cloud.provider_networks.values() if each.external),
-    ]
+def _webhook_rules(cloud: Cloud) -> File:
+    heat = outbound.public_endpoints(cloud, "heat")
+    # Stacks from before a public VIP was added signal the internal one.
+    endpoints = dict.fromkeys([*heat, *((cloud.vip, port) for _, port in heat)])
+    option = "services.aodh.webhook_networks"
+    networks = _options(cloud).webhook_networks
+    return outbound.rules_file(cloud, _WEBHOOKS, option=option, networks=networks, endpoints=endpoints)
 
 
 def _options(cloud: Cloud) -> AodhOptions:

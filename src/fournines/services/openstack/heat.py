@@ -5,25 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from pydantic import PositiveInt
+from pydantic import IPvAnyNetwork, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Scheduled, Upgradable
-from fournines.model.resources import File
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Disruption, Step
 from fournines.programs import on_host
 from fournines.services import Upgrade
-from fournines.services.openstack.common import admin_steps, database, long_jobs, oslo
+from fournines.services.openstack.common import admin_steps, database, long_jobs, oslo, outbound
 from fournines.services.openstack.common.base import ApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.common.permanent_user import PermanentUser
+from fournines.services.openstack.patches.onhost.heat_urls import REMOTE_CLOUDS, TEMPLATES
 from fournines.services.sizing import sizes
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 _CONF = "/etc/heat/heat.conf"
-_CFN_APPLICATION = "/usr/local/lib/fournines/heat_cfn.py"
 _DOMAIN, _DOMAIN_ADMIN = admin_steps.STACK_ADMIN
 _STACK_ROLE = "heat_stack_user"
 """Guests signal wait conditions and deployments as users of this domain, whose role allows nothing else."""
@@ -34,6 +34,9 @@ _TRUSTEE = PermanentUser(admin_steps.TRUSTEE, "Trustee of stacks")
 class HeatOptions(ApiOptions):
     engine_workers: PositiveInt | None = None
     """heat-engine processes. Default: as for `processes`."""
+    template_networks: tuple[IPvAnyNetwork, ...] = ()
+    """Private or internal networks from which Heat and its Horizon panel fetch templates for every project, and in
+    which remote stacks may log in. Without them, only public addresses, the external networks and the object store."""
 
 
 class Heat(OpenStack, Scheduled, Upgradable):
@@ -62,14 +65,20 @@ class Heat(OpenStack, Scheduled, Upgradable):
     jobs = ("heat-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        yield self.api(cloud, "/usr/bin/heat-wsgi-api")
-        program = File(path=_CFN_APPLICATION, content=on_host("heat_cfn.py"))
-        yield replace(self.api(cloud, program.path), unit="heat-api-cfn", endpoint="heat-cfn", program=program)
+        api = _program("heat_api.py")
+        yield replace(self.api(cloud, api.path), program=api)
+        cfn = _program("heat_cfn.py")
+        yield replace(self.api(cloud, cfn.path), unit="heat-api-cfn", endpoint="heat-cfn", program=cfn)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
-        yield Worker(
-            unit="heat-engine", command=f"/usr/bin/heat-engine --config-file={_CONF}", processes=self._engines(cloud)
-        )
+        program = _program("heat_engine.py")
+        command = f"/usr/bin/python3 {program.path} --config-file={_CONF}"
+        yield Worker(unit="heat-engine", command=command, program=program, processes=self._engines(cloud))
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield template_rules(cloud, TEMPLATES)
+        yield _rules(cloud, REMOTE_CLOUDS, _own_cloud(cloud))
+        yield from super().resources(cloud, host, vault)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
@@ -136,6 +145,29 @@ class Heat(OpenStack, Scheduled, Upgradable):
 
     def _engines(self, cloud: Cloud) -> int:
         return self.settings.engine_workers or sizes(cloud).workers
+
+
+def template_rules(cloud: Cloud, path: str) -> File:
+    """Where a customer's template may be fetched from."""
+    return _rules(cloud, path, outbound.public_endpoints(cloud, "radosgw"))
+
+
+def _rules(cloud: Cloud, path: str, endpoints: Iterable[tuple[str, int]]) -> File:
+    networks = HeatOptions.model_validate(cloud.services["heat"].options).template_networks
+    option = "services.heat.template_networks"
+    return outbound.rules_file(cloud, path, option=option, networks=networks, endpoints=endpoints)
+
+
+def _own_cloud(cloud: Cloud) -> Iterable[tuple[str, int]]:
+    """A remote stack's credential may be for this cloud, and Heat's trustee logs in through the same session."""
+    identity = cloud.identity or cloud
+    yield from outbound.public_endpoints(cloud, "heat")
+    yield from outbound.public_endpoints(identity, "keystone")
+    yield identity.vip, identity.endpoints["keystone"].vip_port
+
+
+def _program(name: str) -> File:
+    return File(path=f"/usr/local/lib/fournines/{name}", content=on_host(name))
 
 
 def _stack_domain(cloud: Cloud, vault: Vault, user: str, password: str) -> Step:

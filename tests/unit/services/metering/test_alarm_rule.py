@@ -8,11 +8,9 @@ from pathlib import Path
 
 import pytest
 import requests
-from edited_cloud import edited
 from real_prometheus import needs_prometheus, prometheus
 
-from fournines.services.metering.aodh import webhook_rules
-from fournines.services.metering.onhost.alarm_rule import may_call, scoped
+from fournines.services.metering.onhost.alarm_rule import scoped
 
 VALID = [
     "ceilometer_cpu",
@@ -85,13 +83,3 @@ def test_other_projects_make_no_difference_to_prometheus(tmp_path: Path):
             except ValueError:
                 continue
             assert result(query, shared) == result(query, alone), query
-
-
-def test_webhooks_stay_out_of_the_control_plane():
-    cloud = edited("services.ceilometer={}", "services.heat={}", "services.aodh={webhook_networks: [192.168.7.0/24]}")
-    rules, own = webhook_rules(cloud), [str(each) for host in cloud.hosts for each in host.addresses.values()]
-    internal = [*own, cloud.vip, "127.0.0.1", "::1", "::", "::ffff:127.0.0.1", "169.254.0.1", "192.168.8.1"]
-    assert not [address for address in internal if may_call(address, 9090, rules)]
-    assert may_call(cloud.vip, 8000, rules)
-    assert may_call("192.168.7.1", 80, rules)
-    assert may_call(str(cloud.floating_network.cidr[200]), 80, rules)

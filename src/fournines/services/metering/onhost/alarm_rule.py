@@ -1,11 +1,9 @@
-"""What a tenant's alarm may read, and where it may send."""
+"""What a tenant's alarm may read."""
 
 import re
 import secrets
 import subprocess
-from collections.abc import Iterable
 from functools import lru_cache
-from ipaddress import ip_address, ip_network
 
 TYPES = ("prometheus", "composite")
 MAX_QUERY = 2000
@@ -45,14 +43,3 @@ def scoped(query: str, project: str) -> str:
     if error:
         raise ValueError(f"invalid PromQL: {error}")
     return marked.replace(f'{_MARK}="{_MARK}"', f'project="{project}"')
-
-
-def may_call(address: str, port: int, rules: Iterable[tuple[str, int, bool]]) -> bool:
-    """Whether a webhook may connect there. The first of the (network, port or 0 for any, verdict) that matches decides.
-
-    Invariant: without a rule, only a public unicast address passes, however it is written.
-    """
-    target = ip_address(address)
-    target = getattr(target, "ipv4_mapped", None) or target
-    verdicts = (verdict for network, only, verdict in rules if only in (0, port) and target in ip_network(network))
-    return next(verdicts, target.is_global and not target.is_multicast)

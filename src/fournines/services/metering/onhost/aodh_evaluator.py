@@ -2,7 +2,7 @@
 
     aodh_evaluator.py CONF WEBHOOKS PORT CURRENT
 
-WEBHOOKS    a JSON file with the `rules` of `alarm_rule.may_call`, read at each call
+WEBHOOKS    an `outbound.rules_file`
 PORT        of the local Prometheus
 CURRENT     a query that has a result while that replica has the recent polls
 
@@ -10,7 +10,6 @@ Aodh 20 limits a query to the project of its own service user, or not at all, an
 timeout. Here a query sees the alarm's project, and a webhook cannot reach the cloud's internal networks.
 """
 
-import json
 import logging
 import os
 import signal
@@ -18,13 +17,13 @@ import sys
 import threading
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import requests
 
-from fournines.services.metering.onhost.alarm_rule import may_call, scoped
+from fournines.services.metering.onhost.alarm_rule import scoped
+from fournines.services.openstack.common.onhost.outbound_guard import guard
 
 _QUERY_S, _WEBHOOK_S = 5, 10
 _UNKNOWN = "insufficient data"
@@ -81,41 +80,28 @@ def _prefer_current_replicas(port: int, current: str) -> None:
     service._assigned_alarms = assigned_alarms
 
 
-def _guard_webhooks(settings: Path) -> None:
-    """Checks the address that the socket connects to, so that no DNS name gets around the rule."""
-
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event == "socket.connect" and (rules := getattr(_thread, "rules", None)) is not None:
-            address, port = arguments[1][:2]
-            if not may_call(address, port, rules):
-                raise PermissionError(f"{address} is internal; see services.aodh.webhook_networks")
-
+def _guard_webhooks(rules: str) -> None:
     class Session(requests.Session):
         def get_redirect_target(self, resp: Any) -> None:
             """Redirects are not followed, and their bodies not read."""
 
         def request(self, *args: Any, **more: Any) -> requests.Response:
-            _thread.rules = json.loads(settings.read_text(encoding="utf-8"))
             more |= {"timeout": _WEBHOOK_S, "stream": True}
-            try:
-                with self, super().request(*args, **more) as response:
-                    return response
-            finally:
-                _thread.rules = None
+            with guard(rules), self, super().request(*args, **more) as response:
+                return response
 
-    sys.addaudithook(audit)
     rest: Any = import_module("aodh.notifier.rest")
     rest.requests = SimpleNamespace(Session=Session, adapters=rest.requests.adapters)
 
 
-def main(path: str, settings: str, port: str, current: str) -> None:
+def main(path: str, webhooks: str, port: str, current: str) -> None:
     os.environ.update(PROMETHEUS_HOST="127.0.0.1", PROMETHEUS_PORT=port)
     conf = import_module("aodh.service").prepare_service([], [path])
     # It warns about Aodh's sort keys at every cycle.
     logging.getLogger("oslo_db.sqlalchemy.utils").setLevel(logging.ERROR)
     _scope_queries(int(port))
     _prefer_current_replicas(int(port), current)
-    _guard_webhooks(Path(settings))
+    _guard_webhooks(webhooks)
     notifier = import_module("aodh.notifier").AlarmNotifierService(0, conf)
     evaluator = import_module("aodh.evaluator").AlarmEvaluationService(0, conf)
     stop = threading.Event()

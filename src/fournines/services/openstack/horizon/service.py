@@ -18,12 +18,14 @@ from fournines.model.steps import Check, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
+from fournines.services.openstack import heat
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.horizon import plugins, settings, uploads
+from fournines.services.openstack.horizon.onhost import horizon_templates
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.protocols import Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.sizing import sizes
@@ -89,6 +91,8 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
         yield Directory(path=settings.TEMPLATES)
         yield Directory(path=f"{settings.TEMPLATES}/horizon")
         yield File(path=_SIZE_CHECK, content=uploads.size_check())
+        if "heat" in cloud.services:
+            yield heat.template_rules(cloud, horizon_templates.RULES)
         # Debian's file generates a different secret key on each host, in a folder that only www-data may write to.
         yield File(path=_DEBIAN_SETTINGS, content=f"# See {_SETTINGS}.\n")
         yield File.private(_SETTINGS, settings.snippet(cloud, host, vault, options.session_seconds), group="horizon")

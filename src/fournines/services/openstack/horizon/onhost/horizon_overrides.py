@@ -1,8 +1,11 @@
-"""Horizon's customization module, imported once all panels are registered. Decides who sees the plugins' panels."""
+"""Horizon's customization module, imported once all panels are registered. Restricts the plugins' panels."""
 
 from collections.abc import Callable, Collection
 from importlib import import_module
+from importlib.util import find_spec
 from typing import Any
+
+from fournines.services.openstack.horizon.onhost.horizon_templates import guard_heat_panel
 
 
 def restrict(horizon: Any, hidden: Collection[str]) -> None:
@@ -31,3 +34,5 @@ def _policy_first(rules: object, allowed: Callable[[Any], bool]) -> Callable[[An
 
 if __name__.startswith("openstack_dashboard."):
     restrict(import_module("horizon"), import_module("django.conf").settings.FOURNINES_HIDDEN_PLUGINS)
+    if find_spec("heat_dashboard"):
+        guard_heat_panel()

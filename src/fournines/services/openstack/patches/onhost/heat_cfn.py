@@ -7,6 +7,8 @@ as a wait condition's handle or a scaling policy's webhook, is answered with 403
 from importlib import import_module
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.heat_urls import guard_templates
+
 
 class AuthenticatedRequests:
     """Replaces the `requests` module in Heat's EC2 middleware, which only calls `post`."""
@@ -27,6 +29,7 @@ def load() -> Any:
     session = import_module("keystoneauth1.session").Session(user, verify=conf[group].cafile)
     middleware: Any = import_module("heat.api.aws.ec2token")
     middleware.requests = AuthenticatedRequests(session)
+    guard_templates()
     return application
 
 
