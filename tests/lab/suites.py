@@ -32,7 +32,7 @@ SUITES = {
     ),
     "options": (
         "Heat, active/backup volumes, a lab driven by SSH",
-        ("heat", "horizon_panels", "active_backup", "ssh_provider"),
+        ("heat", "horizon_panels", "template_urls", "active_backup", "ssh_provider"),
     ),
     "drills": (
         "drills of controllers, their audits, up after kill -9",
@@ -64,7 +64,7 @@ SUITES = {
     ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
-        ("everyday", "client_defaults", "encrypted_volumes", "mfa", "password_policy", "pagination"),
+        ("everyday", "client_defaults", "encrypted_volumes", "mfa", "password_policy", "pagination", "scratch_areas"),
     ),
     "tenants": (
         "S3, restic and rclone; aggregates, hints, TPMs; failed logins",

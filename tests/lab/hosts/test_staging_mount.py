@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from fournines.services.openstack.onhost.glance_staging_mount import provide
+from fournines.services.openstack.common.onhost.scratch_mount import Size, provide
 
 pytestmark = [pytest.mark.lab, pytest.mark.skipif(os.geteuid() != 0, reason="mounts need root")]
 
@@ -26,7 +26,7 @@ def disk(tmp_path):
 
 
 def start(disk, gigabytes=0):
-    provide(disk / "staging", OWNER, str(disk / "file"), gigabytes)
+    provide(disk / "staging", OWNER, str(disk / "file"), Size(gigabytes, 50, "services.glance.staging_gigabytes"))
     return disk / "staging"
 
 

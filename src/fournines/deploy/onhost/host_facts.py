@@ -18,8 +18,8 @@ import time
 from typing import Any
 
 _KINDS = ("ext4", "xfs", "btrfs", "ext3", "ext2", "zfs", "overlay")
-_SCRATCH = "/var/lib/glance/staging"
-"""Customers may fill it, and that harms only imports."""
+_SCRATCH = ("/var/lib/glance/staging", "/var/lib/cinder/conversion", "/var/lib/horizon/uploads")
+"""Customers may fill them, and that fails only the requests that need them."""
 _SHARE, _BYTES = 0.05, 5 << 30
 """A file system is nearly full when its free space is below both."""
 _INODES = 0.01
@@ -33,7 +33,7 @@ def disks(mounts: str) -> "list[str]":
     found: dict[str, str] = {}
     for line in mounts.splitlines():
         source, point, kind = line.split()[:3]
-        if kind in _KINDS and point != _SCRATCH and (point == "/" or f"{point}/".startswith("/var/")):
+        if kind in _KINDS and point not in _SCRATCH and (point == "/" or f"{point}/".startswith("/var/")):
             found.setdefault(source if source.startswith("/dev/") else point, point)
     return [problem for point in found.values() if (problem := disk(point))]
 

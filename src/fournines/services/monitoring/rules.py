@@ -14,8 +14,8 @@ def rules(cloud: str) -> dict[str, Any]:
     exporters = f"count by (cloud) (fournines_status_timestamp_seconds{{{of}}} > time() - {_STALE_S})"
     # Looks back, because a returning host is scraped only after its alert has cleared.
     in_service = f"unless on (host) max_over_time(fournines_host_out{{{of}}}[2m])"
-    # Customers may fill Glance's staging area, and that harms only imports.
-    disks = f'{of},mountpoint!="/var/lib/glance/staging"'
+    # Customers may fill these, and that fails only the requests that need them.
+    disks = f'{of},mountpoint!~"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)"'
     free, size = (f"node_filesystem_{name}_bytes{{{disks}}}" for name in ("avail", "size"))
     used, limit = (f"fournines_capacity_{name}{{{of}}}" for name in ("used", "limit"))
     # A controller that is cut off from the others is outvoted.

@@ -26,7 +26,7 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
 from fournines.services.openstack import barbican, cinder_backends, cinder_jobs, cinder_types, host_roles
-from fournines.services.openstack.common import database, oslo, removed_hosts
+from fournines.services.openstack.common import database, oslo, removed_hosts, scratch
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
@@ -47,8 +47,6 @@ from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
 
 _CONF = "/etc/cinder/cinder.conf"
-_CONVERSION = "/var/lib/cinder/conversion"
-"""Where Cinder converts an image to raw before it writes the image to a volume."""
 _LOCK_FILES = "file:///run/lock/cinder"
 _CACHE_OWNER = "cinder-image-cache"
 
@@ -62,6 +60,9 @@ class CinderOptions(ApiOptions):
     backends: Mapping[str, Mapping[str, str]] = Field(default_factory=dict[str, Mapping[str, str]])
     """Backend name -> its options in cinder.conf, including `volume_driver`. For an RBD backend in the cloud's own
     Ceph, the pool (`rbd_pool`), the Ceph user (`rbd_user`) and the libvirt secret are created."""
+    conversion_gigabytes: scratch.Gigabytes | None = None
+    """Room for the images that are being converted to or from volumes, reserved on each controller's system disk.
+    Default: a quarter of its free space beyond 10 GiB, from 0.25 to 100; in a container 4, in memory."""
 
     @field_validator("backends")
     @classmethod
@@ -111,7 +112,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     helpers = ("cinder-backup.service",)
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        return cinder_backends.packages(cloud)
+        return (*cinder_backends.packages(cloud), *scratch.packages(cloud, self.name))
 
     def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
         together = strategy.moves and options["moves"] == "all"
@@ -146,10 +147,10 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         if backends := self._backends(cloud):
             arguments = f"--config-file={_CONF}"
             if cloud.profile.resource_patches and len(backends) == 1:
-                yield single_process_worker("cinder-volume", "cinder_volume.py", arguments, _CONVERSION)
+                yield single_process_worker("cinder-volume", "cinder_volume.py", arguments)
             else:
                 command = f"/usr/bin/cinder-volume {arguments}"
-                yield Worker(unit="cinder-volume", command=command, processes=len(backends), scratch=_CONVERSION)
+                yield Worker(unit="cinder-volume", command=command, processes=len(backends))
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         # `backend` has `backend_host`, which cinder-volume reads from the backend's own section.
@@ -158,11 +159,16 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name="cinder", groups=(etcd.GROUP,))
         yield from host_roles.policy(self.name)
-        yield from super().resources(cloud, host, vault)
+        resources = super().resources(cloud, host, vault)
+        if self._backends(cloud):
+            resources = scratch.CONVERSION.added_to(resources, host, self.settings.conversion_gigabytes)
+        yield from resources
         yield from single_process_removal(cloud, "cinder_volume.py")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
+        if self._backends(cloud):
+            yield from map(scratch.CONVERSION.step, cloud.services[self.name].hosts)
         # Under Pacemaker, cinder-volume registers with the cloud's name as its host.
         gone = removed_hosts.stale(cloud, "s.binary, s.host", "cinder.services", "updated_at", self.name)
         gone += f" AND SUBSTRING_INDEX(s.host, '@', 1) <> '{cloud.name}'"

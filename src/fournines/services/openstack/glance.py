@@ -8,21 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Annotated, Literal
+from typing import Literal
 from uuid import UUID
 
-from pydantic import Field, PositiveInt
+from pydantic import IPvAnyNetwork, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Upgradable
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Command, Disruption, Step
 from fournines.programs import on_host
 from fournines.services import Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import barbican, glance_staging
-from fournines.services.openstack.common import database, long_jobs, oslo
+from fournines.services.openstack.common import database, long_jobs, oslo, outbound, scratch
 from fournines.services.openstack.common.base import NEEDS, ApiOptions, OpenStack, WsgiApp
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
@@ -30,12 +30,15 @@ from fournines.services.openstack.common.onhost.drain import TABLE
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.common.uwsgi import DRAIN, out_of_service
 from fournines.services.openstack.horizon.uploads import glance_cors
+from fournines.services.openstack.patches.onhost import glance_free_space
+from fournines.services.openstack.patches.onhost.glance_import import DOWNLOADS
+from fournines.services.rabbitmq import service as rabbitmq
 from fournines.state import Vault
 
 _CONF = "/etc/glance/glance-api.conf"
 _APPLICATION = "/usr/local/lib/fournines/glance_locations.py"
 _UNIT = "glance-api.service"
-_IMAGES = "/var/lib/glance/images"
+_IMAGES = glance_free_space.FOLDER
 _POLICY = "/etc/glance/policy.d/90-fournines.yaml"
 # Setting an image's location gives read access to other projects' images, so only admins and services may do it.
 # Glance reloads this policy file by itself.
@@ -66,9 +69,11 @@ class GlanceOptions(ApiOptions):
     project_gigabytes: PositiveInt = ceph.PROJECT_GIGABYTES
     """Quota for all images of a project."""
     import_methods: tuple[Literal["glance-direct", "web-download"], ...] = ("glance-direct",)
-    """Allowed in addition to plain uploads. web-download lets any project make controllers fetch any URL, including
-    addresses on the management network (SSRF). With Ceph, imported images are converted to raw."""
-    staging_gigabytes: Annotated[float, Field(ge=0.1, le=100_000)] | None = None
+    """Allowed in addition to plain uploads. With Ceph, imported images are converted to raw."""
+    download_networks: tuple[IPvAnyNetwork, ...] = ()
+    """Private or internal networks from which web-download fetches for every project. Without them, only public
+    addresses and the external networks."""
+    staging_gigabytes: scratch.Gigabytes | None = None
     """Room for imports in progress, reserved on each controller's system disk. Default: a quarter of its free space
     beyond 10 GiB, from 0.25 to 50; in a container 1, in memory. A change discards what is staged."""
 
@@ -101,8 +106,7 @@ class Glance(OpenStack, Upgradable):
     jobs = ("glance-purge.service",)
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        # For the staging area.
-        return () if all(host.container for host in cloud.services[self.name].hosts) else ("e2fsprogs",)
+        return scratch.packages(cloud, self.name)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         api = self.api(
@@ -110,8 +114,13 @@ class Glance(OpenStack, Upgradable):
             _APPLICATION,
             # An image that does not exist: the service user may not list images.
             warm_up=f"GET /v2/images/{UUID(int=0)}",
-            # Cinder and Nova upload in chunks of 1 MiB, just over uWSGI's default limit.
-            options={"wsgi-manage-chunked-input": True, "chunked-input-limit": 32 << 20},
+            options={
+                # Cinder and Nova upload in chunks of 1 MiB, just over uWSGI's default limit.
+                "wsgi-manage-chunked-input": True,
+                "chunked-input-limit": 32 << 20,
+                "streamed": "PUT /v2/images/[^/]+/(file|stage)",
+                **({} if ceph.used(cloud) else {"keep-free": _reserve(cloud)}),
+            },
         )
         yield replace(api, program=File(path=_APPLICATION, content=on_host("glance_locations.py")))
 
@@ -126,15 +135,17 @@ class Glance(OpenStack, Upgradable):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield Directory(path=_IMAGES, owner="glance", group="glance", mode=0o750)
         yield File(path=_POLICY, content=_LOCATION_POLICY)
-        imports = self.settings.import_methods
-        yield from (
-            glance_staging.resources(host, self.settings.staging_gigabytes) if imports else glance_staging.removal()
+        option = "services.glance.download_networks"
+        yield outbound.rules_file(
+            cloud, DOWNLOADS, option=option, networks=self.settings.download_networks, endpoints=()
         )
-        for each in super().resources(cloud, host, vault):
-            if imports and isinstance(each, Unit) and each.name == _UNIT:
-                yield replace(each, reads=(*each.reads, glance_staging.DROP_IN))
-            else:
-                yield each
+        resources = super().resources(cloud, host, vault)
+        if self.settings.import_methods:
+            yield from scratch.STAGING.added_to(resources, host, self.settings.staging_gigabytes)
+            yield from glance_staging.sweeper()
+        else:
+            yield from resources
+            yield from glance_staging.removal()
         if ceph.used(cloud):
             purge = _PURGE_TRASH.format_map(_rbd(cloud, vault))
             yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)
@@ -142,7 +153,7 @@ class Glance(OpenStack, Upgradable):
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
         for host in cloud.services[self.name].hosts if self.settings.import_methods else ():
-            yield glance_staging.step(host)
+            yield scratch.STAGING.step(host)
 
     def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
         placement, port = cloud.services[self.name], self.endpoints[0].port
@@ -200,6 +211,11 @@ class Glance(OpenStack, Upgradable):
                 "oslo_messaging_notifications": {"driver": "noop"},
             }
         }
+
+
+def _reserve(cloud: Cloud) -> int:
+    """Bytes of the system disk that images leave free: well above the amount at which RabbitMQ blocks publishers."""
+    return max(2 * rabbitmq.disk_reserve(cloud), 1 << 30)
 
 
 def _rbd(cloud: Cloud, vault: Vault) -> oslo.Options:

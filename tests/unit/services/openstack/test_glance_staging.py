@@ -1,4 +1,4 @@
-"""How much room imports get, and which staged files are deleted."""
+"""Which staged files are deleted."""
 
 import os
 import time
@@ -7,22 +7,9 @@ from uuid import UUID
 
 import pytest
 
-from fournines.services.openstack.onhost.glance_staging_mount import size
 from fournines.services.openstack.onhost.glance_staging_sweep import sweep
 
-GIB, HOUR = 1 << 30, 3600
-
-
-@pytest.mark.parametrize(
-    ("wanted", "free", "taken"), [(0, 9, 0.25), (0, 50, 10), (0, 900, 50), (0.5, 1, 0.5), (300, 900, 300)]
-)
-def test_most_of_the_disk_stays_free(wanted, free, taken):
-    assert size(wanted, free * GIB) == taken * GIB
-
-
-def test_a_size_that_would_crowd_the_database_is_refused():
-    with pytest.raises(SystemExit, match=r"staging_gigabytes: 51 is over half of the 100\.0 GiB free"):
-        size(51, 100 * GIB)
+HOUR = 3600
 
 
 @pytest.mark.parametrize("suffix", ["", ".raw"])

@@ -44,6 +44,8 @@ NEEDS = (
 BUS = Needs("rabbitmq", "majority", changes=True)
 
 _UNITS = "/etc/systemd/system"
+_MAX_BODY_BYTES = 8 << 20
+"""Of a request to an API. Heat's own limit, the largest, is 1 MiB."""
 
 
 class ApiOptions(Options):
@@ -111,10 +113,10 @@ def wsgi_module(name: str) -> str:
     return f"/usr/lib/python3/dist-packages/{name.replace('.', '/')}.py"
 
 
-def single_process_worker(unit: str, program: str, arguments: str, scratch: str | None = None) -> Worker:
+def single_process_worker(unit: str, program: str, arguments: str) -> Worker:
     """A daemon that the on-host `program` runs in one process, where upstream uses several."""
     file = File(path=f"/usr/local/lib/fournines/{program}", content=on_host(program))
-    return Worker(unit=unit, command=f"/usr/bin/python3 {file.path} {arguments}", program=file, scratch=scratch)
+    return Worker(unit=unit, command=f"/usr/bin/python3 {file.path} {arguments}", program=file)
 
 
 def single_process_removal(cloud: Cloud, program: str) -> Iterable[Resource]:
@@ -192,7 +194,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
                     processes=api.processes,
                     threads=api.threads,
                     warm_up=api.warm_up,
-                    options=api.options,
+                    options={"body-limit": _MAX_BODY_BYTES, **api.options},
                 ),
             )
             yield File(path=path, content=uwsgi_unit(api.unit, user=self.user, ini_path=ini_path))

@@ -19,7 +19,7 @@ from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
 from fournines.services.openstack import heat
-from fournines.services.openstack.common import database, serving
+from fournines.services.openstack.common import database, scratch, serving
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
@@ -61,6 +61,9 @@ class HorizonOptions(Options):
     """Threads of each process."""
     session_seconds: PositiveInt = 3600
     """Idle timeout of a session. A session also ends when its token expires."""
+    uploads_gigabytes: scratch.Gigabytes | None = None
+    """Room for uploads in progress, reserved on each controller's system disk. Default: a quarter of its free space
+    beyond 10 GiB, from 0.25 to 8; in a container 2, in memory."""
 
 
 class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Supervised, PacemakerManaged, Sized):
@@ -82,7 +85,7 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
     jobs = ("horizon-clearsessions.service",)
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        return [plugin.package for plugin in plugins.used(cloud)]
+        return [*(plugin.package for plugin in plugins.used(cloud)), *scratch.packages(cloud, self.name)]
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = self.settings
@@ -120,7 +123,8 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
         yield File(path=_UNIT, content=uwsgi_unit("Horizon", user="horizon", ini_path=_UWSGI, more=copy))
         description, command = "Removal of Horizon's expired sessions", f"{_MANAGE} clearsessions"
         yield from daily("horizon-clearsessions", description, user="horizon", command=command)
-        yield Unit(name="horizon.service", reads=(_DEBIAN_SETTINGS, _SETTINGS, _UWSGI, _UNIT, _SIZE_CHECK, *modules))
+        unit = Unit(name="horizon.service", reads=(_DEBIAN_SETTINGS, _SETTINGS, _UWSGI, _UNIT, _SIZE_CHECK, *modules))
+        yield from scratch.UPLOADS.added_to([unit], host, options.uploads_gigabytes)
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return sum(count * threads for count, threads in self.processes(cloud))
@@ -137,3 +141,4 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from database.steps(cloud, vault, self.database)
+        yield from map(scratch.UPLOADS.step, cloud.services[self.name].hosts)

@@ -7,7 +7,7 @@ from pprint import pformat
 
 from fournines.model.cloud import Cloud, Host
 from fournines.services.ceph import cluster as ceph
-from fournines.services.openstack.common import database
+from fournines.services.openstack.common import database, scratch
 from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
 from fournines.services.openstack.horizon.uploads import public_names
@@ -74,8 +74,9 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
         "SECURE_PROXY_SSL_HEADER": ("HTTP_X_FORWARDED_PROTO", "https"),
         "SESSION_COOKIE_SECURE": True,
         "CSRF_COOKIE_SECURE": True,
-        # Uploaded objects are spooled here. /tmp is a tmpfs of half the host's memory.
-        "FILE_UPLOAD_TEMP_DIR": "/var/tmp",  # noqa: S108
+        "FILE_UPLOAD_TEMP_DIR": scratch.UPLOADS.folder,
+        # That folder appears when Horizon first starts, and manage.py runs earlier.
+        "SILENCED_SYSTEM_CHECKS": ["files.E001"],
         "SESSION_ENGINE": "django.contrib.sessions.backends.db",
         "SESSION_TIMEOUT": session_seconds,
         "DATABASES": {

@@ -7,8 +7,10 @@ remedy is a second deployment.
 import json
 import runpy
 from collections.abc import Callable, Iterable
+from importlib import import_module
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.glance_free_space import keep_free
 from fournines.services.openstack.patches.onhost.glance_import import patch_imports
 
 _FIELDS = ("direct_url", "locations")
@@ -64,3 +66,5 @@ def _without_locations(text: bytes) -> bytes:
 if __name__ == "application":
     application = hiding_locations(runpy.run_path("/usr/bin/glance-wsgi-api", run_name="application")["application"])
     patch_imports()
+    if reserve := import_module("uwsgi").opt.get("keep-free"):
+        keep_free(int(reserve))

@@ -21,6 +21,7 @@ from fournines.services.openstack.common.onhost.outbound_rule import may_connect
 from fournines.services.openstack.heat import template_rules
 from fournines.services.openstack.horizon.onhost import horizon_templates
 from fournines.services.openstack.patches.onhost import heat_urls
+from fournines.services.openstack.patches.onhost.glance_import import DOWNLOADS
 
 OPTION = "services.heat.template_networks"
 PUBLIC = "192.0.0.9"
@@ -84,6 +85,15 @@ def test_the_cloud_is_closed_and_the_outside_open(serving, vault, service, path)
 def test_only_the_endpoints_that_it_needs_stay_open(serving, vault, file, endpoints):
     allows = decision(serving, vault, *file)
     assert {name for name, each in serving.endpoints.items() if allows(serving.vip, each.vip_port)} == endpoints
+
+
+def test_web_download_is_closed_too(vault):
+    cloud = edited(f"services.glance={{import_methods: [web-download], download_networks: [{EXTRA}]}}")
+    allows = decision(cloud, vault, "glance", DOWNLOADS)
+    assert [each for each in (cloud.vip, cloud.hosts[0].management, PUBLIC, "192.168.7.1") if allows(each, 80)] == [
+        PUBLIC,
+        "192.168.7.1",
+    ]
 
 
 def test_a_bmc_with_a_public_address_is_closed(serving, vault):

@@ -13,6 +13,7 @@ from io import BytesIO
 from typing import Any
 from wsgiref.util import setup_testing_defaults
 
+from fournines.services.openstack.common.onhost.body_limit import limit_bodies
 from fournines.services.openstack.common.onhost.work_markers import mark_requests
 
 TIMEOUT_S = 20.0
@@ -56,4 +57,6 @@ def load() -> Any:
         thread = threading.Thread(target=send, args=(application, *request), daemon=True)
         thread.start()
         thread.join(TIMEOUT_S)
+    if "body-limit" in uwsgi.opt:
+        application = limit_bodies(application, int(uwsgi.opt["body-limit"]), uwsgi.opt.get("streamed", b"").decode())
     return mark_requests(application)

@@ -3,6 +3,7 @@
 from fournines.services.openstack.patches.onhost import (
     broker_failover,
     cinder_backup_hosts,
+    cinder_conversion,
     etcd_locks,
     in_flight,
     keep_queues,
@@ -14,6 +15,7 @@ from fournines.services.openstack.patches.onhost import (
 CORRECTNESS_PATCHES = (
     broker_failover,
     cinder_backup_hosts,
+    cinder_conversion,
     etcd_locks,
     in_flight,
     keep_queues,

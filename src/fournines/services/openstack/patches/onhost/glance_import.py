@@ -5,6 +5,7 @@
   catches the errors of requests. So any failure is a 500, and no image staged on a dead controller can be deleted.
 - If a controller's own URL changes, it forwards requests for its staged images to itself, without end.
 - When staging is full, Glance answers and closes the connection. A client that is still sending sees only a TLS error.
+- The method web-download, if an operator enables it, fetches from the cloud's own networks.
 - Nothing records where an import runs, so recovery could not tell a slow one from a lost one.
 """
 
@@ -13,8 +14,10 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
+from fournines.services.openstack.common.onhost.outbound_guard import guarded
 from fournines.services.openstack.common.onhost.work_markers import WORK, mark
 
+DOWNLOADS = "/etc/glance/fournines-downloads.json"
 _BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 _CONNECT_S = 5
 
@@ -27,6 +30,8 @@ def patch_imports() -> None:
     uploads: Any = import_module("glance.api.v2.image_data")
     _read_refused_data(uploads.ImageDataController, images.webob.exc.HTTPRequestEntityTooLarge)
     _mark_tasks(import_module("glance.domain").Task)
+    downloads: Any = import_module("glance.common.scripts.utils")
+    downloads.get_image_data_iter = guarded(downloads.get_image_data_iter, DOWNLOADS)
 
 
 def _refuse_uri(deserializer: Any, bad_request: Any) -> None:
