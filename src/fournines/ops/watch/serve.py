@@ -1,9 +1,10 @@
-"""Serves the page and /metrics with prometheus_client's HTTP server. Only GET and OPTIONS are accepted."""
+"""Serves the page, its JSON and the metrics with prometheus_client's HTTP server. Accepts only GET and OPTIONS."""
 
 from __future__ import annotations
 
 import contextlib
 import ipaddress
+import json
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass
 from typing import Self, cast
@@ -14,6 +15,14 @@ from prometheus_client import CollectorRegistry, start_http_server
 
 from fournines.errors import NinesError
 from fournines.ops.watch.page.render import Page
+
+_HTML = "text/html; charset=utf-8"
+_CONTENT_TYPES = {
+    "/": _HTML,
+    "/status.json": "application/json",
+    "/report": _HTML,
+    "/report.csv": "text/csv; charset=utf-8",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,9 +61,8 @@ def served(registry: CollectorRegistry, listen: Listen, page: Page | None = None
             code="WATCH-LISTEN-FAILED",
         ) from None
     try:
-        if page:
-            loopback = _is_loopback(str(server.server_address[0]))
-            server.set_app(_with_page(cast(WSGIApplication, server.get_app()), page, listen, loopback))
+        loopback = _is_loopback(str(server.server_address[0]))
+        server.set_app(_routed(cast(WSGIApplication, server.get_app()), page, listen, loopback))
         yield f"http://{Listen(listen.host, int(server.server_port))}/metrics"
     finally:
         server.shutdown()
@@ -62,25 +70,26 @@ def served(registry: CollectorRegistry, listen: Listen, page: Page | None = None
         thread.join(5)
 
 
-def _with_page(metrics: WSGIApplication, page: Page, listen: Listen, loopback: bool) -> WSGIApplication:
-    """Browsers get the page at `/`. Scrapers get the metrics at any path but those of the SLA report."""
+def _routed(metrics: WSGIApplication, page: Page | None, listen: Listen, loopback: bool) -> WSGIApplication:
+    """The path alone decides the response, whatever the client accepts."""
 
     def application(request: WSGIEnvironment, respond: StartResponse) -> Iterable[bytes]:
-        browser = "text/html" in request.get("HTTP_ACCEPT", "")
         path = request["PATH_INFO"]
-        if request["REQUEST_METHOD"] != "GET" or path not in ("/report", "/report.csv", *["/"] * browser):
+        if request["REQUEST_METHOD"] != "GET" or path == "/metrics":
             return metrics(request, respond)
+        if page is None or path not in _CONTENT_TYPES:
+            respond("404 Not Found", [("Content-Type", "text/plain")])
+            return [b"Not found. See /, /status.json and /metrics.\n"]
         if loopback and not _is_local(request.get("HTTP_HOST", ""), listen):
             respond("403 Forbidden", [("Content-Type", "text/plain")])
             return [b"Open this page as localhost. A reverse proxy must send the header Host: localhost.\n"]
-        month, as_csv = dict(parse_qsl(request.get("QUERY_STRING", ""))).get("month", ""), path.endswith(".csv")
         try:
-            body = (page.html() if path == "/" else page.report(month, as_csv=as_csv)).encode(errors="replace")
+            body = _body(page, path, request.get("QUERY_STRING", "")).encode(errors="replace")
         except ValueError as error:
             respond("400 Bad Request", [("Content-Type", "text/plain")])
             return [f"{error}\n".encode()]
         headers = {
-            "Content-Type": f"text/{'csv' if as_csv else 'html'}; charset=utf-8",
+            "Content-Type": _CONTENT_TYPES[path],
             "Content-Security-Policy": page.policy,
             "Cache-Control": "no-store",
             "X-Content-Type-Options": "nosniff",
@@ -89,6 +98,15 @@ def _with_page(metrics: WSGIApplication, page: Page, listen: Listen, loopback: b
         return [body]
 
     return application
+
+
+def _body(page: Page, path: str, query: str) -> str:
+    """Raises ValueError for an invalid month."""
+    if path == "/":
+        return page.html()
+    if path == "/status.json":
+        return json.dumps(page.data()) + "\n"
+    return page.report(dict(parse_qsl(query)).get("month", ""), as_csv=path.endswith(".csv"))
 
 
 def _is_local(host_header: str, listen: Listen) -> bool:

@@ -11,6 +11,7 @@ from dataclasses import asdict
 from pathlib import Path
 from unittest.mock import Mock
 from urllib.parse import urlsplit
+from urllib.request import urlopen
 
 import pytest
 import views
@@ -192,21 +193,35 @@ def test_an_outage_survives_kill_9_and_the_gap_is_not_observed(tab, keystone, tm
     assert stored(killed + 1, restarted) == []
 
 
-def test_only_a_local_browser_gets_the_page_or_causes_an_inspection(tmp_path):
+def test_only_a_local_client_gets_the_page_or_causes_an_inspection(tmp_path):
     inspector = Inspector(views.cloud(), hosts := Hosts(), 60)
     with serving(Page(views.cloud(), BEATS, History(tmp_path), inspector)) as url:
 
         def request(method="GET", path="/", **headers):
             with contextlib.closing(http.client.HTTPConnection(urlsplit(url).netloc, timeout=60)) as connection:
-                connection.request(method, path, headers={"Accept": "text/html"} | headers)
+                connection.request(method, path, headers=headers)
                 response = connection.getresponse()
                 return response.status, b"<html" in response.read()
 
-        assert request(path="/metrics", Host="watcher.example") == request(Accept="*/*") == (200, False)
+        assert request(path="/metrics", Host="watcher.example") == (200, False)
+        assert request(path="/status.json", Host="other.example") == (403, False)
+        assert request(path="/health") == request(path="/metrics.txt") == (404, False)
         assert request("POST") == request("DELETE") == (405, False)
         assert request(Host="other.example") == request(Host="[") == (403, False)
         assert (inspector.running, hosts.calls) == (False, [])
         assert request() == request(Host="localhost:8000") == request(Host="[::1]:8000") == (200, True)
+
+
+def test_status_json_says_unknown_until_there_is_a_result(tmp_path):
+    history = History(tmp_path, clock := Clock())
+    history.add("token", Span(NOON - 10, NOON, False))
+    with serving(Page(views.cloud(), BEATS, history, None, clock)) as url, urlopen(f"{url}status.json") as response:
+        assert response.headers["Content-Type"] == "application/json"
+        found = json.load(response)
+    assert (
+        found["probes"]["token"]["state"] == found["hosts"]["c1"]["state"] == found["services"]["galera"] == "unknown"
+    )
+    assert (found["budgets"]["month"]["token"]["down_seconds"], found["alerts"]) == (10, None)
 
 
 def test_the_summary_is_green_only_if_every_probe_was_observed(tmp_path):

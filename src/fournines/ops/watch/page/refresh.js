@@ -19,7 +19,7 @@ async function refresh() {
   busy = true;
   const offline = document.getElementById("offline");
   try {
-    const response = await fetch(location.href, { headers: { Accept: "text/html" }, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await fetch(location.href, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html").getElementById("watch");
     if (!response.ok || !fresh) throw new Error(`status ${response.status}`);
     update(document.getElementById("watch"), fresh);

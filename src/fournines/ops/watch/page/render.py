@@ -7,8 +7,9 @@ import hashlib
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from importlib import resources
+from typing import Any
 
 from jinja2 import Environment, StrictUndefined
 
@@ -45,7 +46,7 @@ class _ProbeRow:
 
 
 class Page:
-    """Call `take` from one thread; `html` may be called from others."""
+    """Call `take` from one thread; `html` and `data` may be called from others."""
 
     def __init__(
         self,
@@ -97,6 +98,26 @@ class Page:
             overview=self._alerts.latest() if self._alerts else None,
         )
 
+    def data(self) -> dict[str, Any]:
+        """The page's states, for /status.json. `alerts` and `capacity` are null while they are unknown."""
+        now = int(self._clock())
+        found: dict[str, Any] = {"cloud": self._cloud.name, "time": now, "sla": self._cloud.sla}
+        found["probes"] = {
+            beat.probe: dict(zip(("state", "detail"), self._state(beat), strict=True)) for beat in self._beats
+        }
+        found["budgets"] = {
+            name: {probe: _budget_data(budget) for probe, budget in self._budgets(period, now)[1].items()}
+            for name, period in (("month", Period.month(now)), ("year", Period.year(now)))
+        }
+        found |= {"hosts": {}, "services": {}, "alerts": None, "capacity": None}
+        if isinstance(self._cloud, Cloud):
+            states = topology(self._cloud, self._inspector.latest() if self._inspector else {})
+            found["hosts"] = {it.host.name: {"state": it.state, "services": it.services} for it in states.hosts}
+            found["services"] = {it.placement.name: it.state for it in states.services}
+        if self._alerts and not isinstance(overview := self._alerts.latest(), str):
+            found |= asdict(overview)
+        return found
+
     def report(self, month: str, *, as_csv: bool) -> str:
         """`month`: YYYY-MM, or empty for the current one. Raises ValueError."""
         now, alerts = self._clock(), self._alerts.alerting.history if self._alerts else None
@@ -121,6 +142,15 @@ class Page:
         totals = {beat.probe: Totals() for beat in self._beats} | self._history.totals(period.start, now)
         allowed_s = period.allowed_s(self._cloud.sla)
         return period, {probe: Budget(allowed_s, now - period.start, each) for probe, each in totals.items()}
+
+
+def _budget_data(budget: Budget) -> dict[str, Any]:
+    return {
+        "state": budget.state,
+        "left_seconds": budget.left_s,
+        "down_seconds": budget.totals.down_s,
+        "unobserved_seconds": budget.unobserved_s,
+    }
 
 
 def _hash(source: str) -> str:
