@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import threading
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -39,6 +40,8 @@ _STARVED_S = 4.0
 """A check that fails after this many seconds may have been starved of CPU, through no fault of its service."""
 _MAX_NAMES = 5
 """Host names that fit in a progress line."""
+_FAILED_JOB = re.compile(r"the last run of (\S+) failed:? ?(.*)")
+"""A message of `onhost/host_facts.py`: the unit, and the reason."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +57,10 @@ class ServiceView:
     facts_timed_out: bool = False
     """The facts are missing or incomplete because of a timeout, which does not show that the member is down."""
 
+    @property
+    def health_timed_out(self) -> bool:
+        return self.health is not None and not self.health.ok and _timed_out(self.health)
+
 
 @dataclass(frozen=True, slots=True)
 class HostView:
@@ -67,9 +74,15 @@ class HostView:
     certificates: Mapping[str, CheckResult] = field(default_factory=dict[str, CheckResult])
     """The certificates that its daemons serve, by name, as the JSON that `steps.Tls` documents."""
     host_problems: tuple[str, ...] = ()
-    """Messages about problems of the host itself: disks, links, failed jobs."""
+    """Messages about problems of the host itself: disks and links."""
     clock_off: float = 0.0
     """Minimum offset of its clock from this machine's, in seconds; positive if ahead."""
+    failed_jobs: Mapping[str, str] = field(default_factory=dict[str, str])
+    """Unit of a scheduled job whose last run failed -> the reason. Often that lies outside the host."""
+    unchecked: str = ""
+    """Why the check of the host itself did not finish; else empty. Its disks, links and jobs are then unknown."""
+    off: bool = False
+    """It is unreachable, and its BMC reports Off. Set only by a caller that has asked the BMC."""
 
     @property
     def whole(self) -> bool:
@@ -187,9 +200,8 @@ def view_of(cloud: Cloud, host: Host, seen: Mapping[str, CheckResult], off: floa
     here = inspection.services_on(cloud, host)
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
-    return HostView(
-        True, "", views, served, host_problems=_host_problems(seen["host"]) if "host" in seen else (), clock_off=off
-    )
+    view = HostView(True, "", views, served, clock_off=off)
+    return _with_host_check(view, seen["host"]) if "host" in seen else view
 
 
 def _evaluate(
@@ -222,13 +234,18 @@ def _json_object(text: str) -> Mapping[str, Any] | None:
     return cast(Mapping[str, Any], parsed) if isinstance(parsed, dict) else None
 
 
-def _host_problems(result: CheckResult) -> tuple[str, ...]:
-    """A failed check is itself a problem: a hung disk blocks it."""
-    if result.ok:
-        return tuple(json.loads(result.seen))
-    # The last line of a traceback has the cause.
-    cause = result.seen.strip().rpartition("\n")[2]
-    return (f"cannot check disks and links: {cause}",)
+def _with_host_check(view: HostView, result: CheckResult) -> HostView:
+    if not result.ok:
+        # The last line of a traceback has the cause.
+        return replace(view, unchecked=result.seen.strip().rpartition("\n")[2] or "no output")
+    problems: list[str] = []
+    jobs: dict[str, str] = {}
+    for message in json.loads(result.seen):
+        if job := _FAILED_JOB.fullmatch(message):
+            jobs[job[1]] = job[2]
+        else:
+            problems.append(message)
+    return replace(view, host_problems=tuple(problems), failed_jobs=jobs)
 
 
 def _service_view(health: CheckResult | None, facts: CheckResult | None) -> ServiceView:

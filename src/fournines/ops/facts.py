@@ -33,6 +33,19 @@ def facts(views: Views, host: str, service: str) -> Mapping[str, Any] | None:
     return view.services[service].facts or None
 
 
+def unread(cloud: Cloud, views: Views, host: str, service: str) -> bool:
+    """Whether the member may be in any state: its host did not respond, or its facts timed out.
+
+    A host that is known to be off, or that the operator skips as dead, is down and not unknown.
+    """
+    view = views.get(host)
+    if host in cloud.away or (view is not None and view.off):
+        return False
+    if view is None or not view.reachable:
+        return True
+    return service in view.services and view.services[service].facts_timed_out
+
+
 @dataclass(frozen=True, slots=True)
 class HealthProblem:
     """An unreachable host or an unhealthy service."""

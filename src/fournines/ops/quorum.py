@@ -1,4 +1,4 @@
-"""A service's quorum according to an inspection. A member whose facts timed out is unknown, not a lost vote. Pure."""
+"""A service's quorum according to an inspection. A member that could not be read is unknown, not a lost vote. Pure."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud
 from fournines.model.protocols import Scheduled
-from fournines.ops.facts import Views, facts, members
+from fournines.ops.facts import Views, facts, members, unread
 from fournines.services import service_as
 from fournines.services.protocols import QuorumBased, Replicated
 
@@ -16,17 +16,23 @@ class Quorum:
     serving: int
     """Members that are known to serve together."""
     of: int
-    lost: bool
+    holds: bool | None
+    """None: it depends on the votes that could not be read."""
     detail: str
     extra: int = 0
     """A vote besides the members': an arbitrator's, or that of fencing between two controllers."""
+    unknown: tuple[str, ...] = ()
+    """The hosts whose vote could not be read."""
 
     def holds_with(self, members: int) -> bool:
         return 2 * (members + self.extra) > self.of + self.extra
 
 
 def quorum(cloud: Cloud, views: Views, service: str) -> Quorum | None:
-    """None if the service is not quorum-based, or has no members in this cloud."""
+    """None if the service is not quorum-based, or has no members in this cloud.
+
+    Invariant: `holds` is False only if no state of the unknown members would give a quorum, or in a split-brain.
+    """
     names = members(cloud, service)
     if not names:
         return None
@@ -36,26 +42,40 @@ def quorum(cloud: Cloud, views: Views, service: str) -> Quorum | None:
     if reported is None or cloud.services[service].strategy.disk:
         return None
     serving, detail = reported
-    seen = {name: views[name].services[service] for name in names if name in views and service in views[name].services}
-    late = [name for name, member in seen.items() if member.facts_timed_out]
-    healthy = {name for name, member in seen.items() if member.health and member.health.ok}
+    unknown = [name for name in names if unread(cloud, views, name, service)]
+    healthy = {name for name in names if _healthy(views, name, service)}
+    extra, unknown_arbitrators = _extra_vote(cloud, views, service)
     # Health checks do not show a split-brain, so they never overrule a healthy member's report that nothing serves.
-    extra = _extra_vote(cloud, views, service)
-    if not late or not healthy or (serving == 0 and healthy.difference(late)):
-        return Quorum(serving, len(names), 2 * serving + extra <= len(names), detail, extra)
-    lost = 2 * (serving + len(late)) + extra <= len(names)
-    detail = f"{len(healthy)} of {len(names)} healthy, timed out reading the state of {', '.join(late)}"
-    return Quorum(max(serving, len(healthy)), len(names), lost, detail, extra)
+    if serving == 0 and healthy.difference(unknown):
+        return Quorum(0, len(names), False, detail, extra)
+    possible = 2 * (serving + len(unknown)) + extra + len(unknown_arbitrators) > len(names)
+    if healthy.intersection(unknown) and len(healthy) > serving:
+        serving = len(healthy)
+        detail = f"{serving} of {len(names)} healthy"
+    unknown += unknown_arbitrators
+    if unknown:
+        detail += f" ({', '.join(unknown)} unknown)"
+    holds = None if possible else False
+    if 2 * serving + extra > len(names):
+        holds = True
+    return Quorum(serving, len(names), holds, detail, extra, tuple(unknown))
 
 
-def _extra_vote(cloud: Cloud, views: Views, service: str) -> int:
+def _healthy(views: Views, host: str, service: str) -> bool:
+    member = views[host].services.get(service) if host in views else None
+    return bool(member and member.health and member.health.ok)
+
+
+def _extra_vote(cloud: Cloud, views: Views, service: str) -> tuple[int, list[str]]:
+    """The votes besides the members' that are known to count, and the arbitrator's host if its vote is unknown."""
     voters = service_as(cloud, service, Replicated).voters or service
-    if host := cloud.services[voters].tie_breaker:
-        seen = views[host.name].services.items() if host.name in views else ()
-        return int(
-            any(
-                service_as(cloud, name, Scheduled).arbitrates == voters and it.health and it.health.ok
-                for name, it in seen
-            )
-        )
-    return int(voters == "corosync" and len(members(cloud, voters)) == 2)
+    host = cloud.services[voters].tie_breaker
+    if host is None:
+        return int(voters == "corosync" and len(members(cloud, voters)) == 2), []
+    seen = views[host.name].services if host.name in views else {}
+    arbitrators = [name for name in seen if service_as(cloud, name, Scheduled).arbitrates == voters]
+    if any(_healthy(views, host.name, name) for name in arbitrators):
+        return 1, []
+    if unread(cloud, views, host.name, voters) or any(seen[name].health_timed_out for name in arbitrators):
+        return 0, [host.name]
+    return 0, []

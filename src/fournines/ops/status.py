@@ -16,14 +16,14 @@ from fournines.deploy.preflight import clock_skew_errors
 from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power
 from fournines.model.cloud import Cloud, Host
-from fournines.ops import certs
-from fournines.ops.facts import PACEMAKER, vip_holders
-from fournines.ops.maintain import in_maintenance
+from fournines.ops import certs, maintain
+from fournines.ops.facts import PACEMAKER, unread, vip_holders
 from fournines.ops.quorum import quorum as quorum_of
 from fournines.ops.secrets import summary as secrets
 from fournines.ops.update import pending
 from fournines.parallel import parallel
 from fournines.services import StatusLine, service_as
+from fournines.services.facts import Unread
 from fournines.services.protocols import Monitored
 from fournines.state import State
 
@@ -53,7 +53,10 @@ def of(
 
     `problems` and `remarks` are texts; `ok` means that there are no problems. `lines` has the same texts with their
     codes, problems first. `powers` maps each host that has a BMC to on, off or unknown.
+
+    What could not be read is a problem that says `unknown`. It is never reported as down, and never as healthy.
     """
+    views = {name: replace(it, off=not it.reachable and powers.get(name) == "off") for name, it in views.items()}
     vips = _vips(cloud, views)
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views, cloud.services)
@@ -69,7 +72,8 @@ def of(
         "quorum": quorum,
         "remarks": [each.text for each in notes],
         "lines": [{"code": each.code, "text": each.text, "problem": each.trouble} for each in (*problems, *notes)],
-        "maintenance": in_maintenance(cloud, views),
+        "maintenance": maintain.in_maintenance(cloud, views),
+        "maintenance_unknown": maintain.unknown(cloud, views),
         "hosts": hosts,
         "certificates": certificates,
         "clouds_yaml": str(state.clouds_yaml) if state.clouds_yaml.exists() else None,
@@ -97,10 +101,12 @@ def _lines(
     """Cloud-wide problems come first."""
     clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
     return [
-        *_vip_problems(cloud, views, _vips(cloud, views)),
+        *_vip_problems(cloud, _vips(cloud, views)),
         *_quorum_problems(_quorum(cloud, views, cloud.services)),
         *_host_problems(hosts),
         *_service_problems(hosts),
+        *_unknown_members(cloud, views, hosts),
+        *_job_problems(views),
         *(StatusLine(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
         *_proxy_problems(views),
         *_service_status(cloud, views, cloud.services),
@@ -115,8 +121,13 @@ def _with_hosts(cloud: Cloud, found: Iterable[StatusLine]) -> list[StatusLine]:
 
 
 def _vips(cloud: Cloud, views: Views) -> list[dict[str, Any]]:
-    addresses = (cloud.vip, *(str(each.address) for each in cloud.public_vips))
-    return [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
+    """`unknown`: the hosts that may hold it too."""
+    found: list[dict[str, Any]] = []
+    for address in (cloud.vip, *(str(each.address) for each in cloud.public_vips)):
+        holders, silent = vip_holders(views, cloud, address)
+        unknown = [name for name in silent if not views[name].off and name not in cloud.away]
+        found.append({"address": address, "holders": holders, "unknown": unknown})
+    return found
 
 
 def _powers(cloud: Cloud, fleet: Fleet) -> dict[str, str]:
@@ -141,28 +152,37 @@ def _host(host: Host, view: HostView, power: str | None) -> dict[str, Any]:
         "bmc": bmc,
         "host_problems": list(view.host_problems),
         "ails": list(view.host_problems),
-        "services": {name: _service(service) for name, service in view.services.items()},
+        "unchecked": view.unchecked,
+        "failed_jobs": dict(view.failed_jobs),
+        "services": {name: _service(view, service) for name, service in view.services.items()},
     }
 
 
-def _service(view: ServiceView) -> dict[str, Any]:
-    """`ok` is null where the service has no health check."""
+def _service(host: HostView, view: ServiceView) -> dict[str, Any]:
+    """`ok` is null where the service has no health check, or no result. `unknown`: no result, or no facts.
+
+    A timeout shows a hung daemon, unless the host could not finish its own check either, which needs no daemon.
+    """
+    starved = bool(host.unchecked) and view.health_timed_out
     return {
-        "ok": view.health.ok if view.health else None,
+        "ok": view.health.ok if view.health and not starved else None,
+        "unknown": starved or bool(view.problem),
         "seen": view.health.seen.strip() if view.health else "",
         "facts": dict(view.facts) if view.facts is not None else None,
     }
 
 
-def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]]) -> Iterable[StatusLine]:
+def _vip_problems(cloud: Cloud, vips: Iterable[Mapping[str, Any]]) -> Iterable[StatusLine]:
     if PACEMAKER not in cloud.services:
         return
-    # A member whose facts timed out may be the holder. Its health check runs the same command, and reports the timeout.
-    unknown = any(view.services[PACEMAKER].facts_timed_out for view in views.values() if PACEMAKER in view.services)
     for vip in vips:
-        address, holders = vip["address"], vip["holders"]
+        address = vip["address"]
+        holders = vip["holders"]
         subject = f"the VIP {address}" if address == cloud.vip else f"the public VIP {address}"
-        if not holders and not unknown:
+        if not holders and vip["unknown"]:
+            text = f"whether a host holds {subject} is unknown: {', '.join(vip['unknown'])} could not be read"
+            yield StatusLine(text, trouble=True, code="VIP-UNKNOWN", subject=address)
+        elif not holders:
             yield StatusLine(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE", subject=address)
         elif len(holders) > 1 and not cloud.anycast:
             yield StatusLine(
@@ -172,7 +192,10 @@ def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]])
 
 def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
     for name, each in quorum.items():
-        if not each["ok"]:
+        if each["ok"] is None:
+            text = f"whether {name} has quorum is unknown: {each['detail']}"
+            yield StatusLine(text, trouble=True, code="SERVICE-QUORUM-UNKNOWN", subject=name)
+        elif not each["ok"]:
             yield StatusLine(
                 f"{name} has no quorum: {each['detail']}", trouble=True, code="SERVICE-NO-QUORUM", subject=name
             )
@@ -185,12 +208,52 @@ def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLin
         elif not host["reachable"]:
             subject = f"{name} and its BMC are" if host["power"] == "unknown" else f"{name} is"
             yield StatusLine(f"{subject} unreachable: {host['why']}", trouble=True, code="HOST-UNREACHABLE")
+        if host["unchecked"]:
+            text = f"{name}: the state of its disks, links and jobs is unknown: {_line(host['unchecked'])}"
+            yield StatusLine(text, trouble=True, code="HOST-STATE-UNKNOWN", hosts=(name,))
         for each in host["host_problems"]:
             # Without its figures, which vary.
             subject = "-".join(word for word in _WORD.findall(each.partition(":")[0]) if not word[0].isdigit())
             yield StatusLine(
                 f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED", subject=subject, hosts=(name,)
             )
+
+
+def _job_problems(views: Views) -> Iterable[StatusLine]:
+    """One line for each job, however many hosts run it: they share its cause, such as a store that is down."""
+    failed: dict[str, dict[str, str]] = {}
+    for host, view in views.items():
+        for unit, reason in view.failed_jobs.items():
+            failed.setdefault(unit.removesuffix(".service"), {})[host] = reason
+    for job, reasons in failed.items():
+        text = f"the job {job} failed on {', '.join(reasons)}"
+        if reason := next(filter(None, reasons.values()), ""):
+            text += f": {reason}"
+        yield StatusLine(text, trouble=True, code="JOB-FAILED", subject=job, hosts=tuple(reasons))
+
+
+def _unknown_members(cloud: Cloud, views: Views, hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
+    """A member without facts has no lines of its own, which must not pass for health.
+
+    It is only a note if the member refused while another answered, since most facts are the same on all of them.
+    """
+    readable = {name for view in views.values() for name, member in view.services.items() if member.facts is not None}
+    # The standby of a failover disk has no database to ask.
+    standbys = {host.name for each in cloud.services.values() if each.strategy.disk for host in each.hosts}
+    unknown: dict[tuple[str, bool], dict[str, str]] = {}
+    for host, view in views.items():
+        for name, member in view.services.items():
+            state = hosts[host]["services"][name]
+            if not state["unknown"] or state["ok"] is False:
+                continue
+            timed_out = member.health_timed_out or member.facts_timed_out
+            trouble = timed_out or name not in readable
+            if trouble or host not in standbys:
+                why = state["seen"] if member.health_timed_out else member.problem
+                unknown.setdefault((name, trouble), {})[host] = why
+    for (name, trouble), reasons in unknown.items():
+        text = f"the state of {name} on {', '.join(reasons)} is unknown: {_line(next(iter(reasons.values())))}"
+        yield StatusLine(text, trouble=trouble, code="SERVICE-STATE-UNKNOWN", subject=name, hosts=tuple(reasons))
 
 
 def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
@@ -206,17 +269,27 @@ def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Status
 
 
 def _quorum(cloud: Cloud, views: Views, services: Iterable[str]) -> dict[str, dict[str, Any]]:
-    """The quorum of each service that has one, as reported by its members."""
+    """The quorum of each service that has one, as reported by its members. `ok` is null if it is unknown."""
     return {
-        name: {"ok": not found.lost, "members": found.serving, "of": found.of, "detail": found.detail}
+        name: {
+            "ok": found.holds,
+            "members": found.serving,
+            "of": found.of,
+            "detail": found.detail,
+            "unknown": list(found.unknown),
+        }
         for name in services
         if (found := quorum_of(cloud, views, name))
     }
 
 
 def _service_status(cloud: Cloud, views: Views, services: Iterable[str]) -> Iterable[StatusLine]:
+    def reported(host: str, service: str) -> Mapping[str, Any]:
+        found = _facts(views, host, service)
+        return Unread(found) if unread(cloud, views, host, service) else found
+
     facts = {
-        name: {host.name: _facts(views, host.name, name) for host in placement.hosts}
+        name: {host.name: reported(host.name, name) for host in placement.hosts}
         for name, placement in cloud.services.items()
     }
     for name in services:

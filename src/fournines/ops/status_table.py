@@ -36,11 +36,13 @@ def draw(found: Mapping[str, Any], console: Console) -> None:
 
 def _summaries(found: Mapping[str, Any]) -> Iterator[str]:
     vips = found.get("public_vips", ())
-    if public := [f"{vip['address']} on {', '.join(vip['holders']) or 'no host'}" for vip in vips]:
+    if public := [f"{vip['address']} {_place(vip)}" for vip in vips]:
         yield f"public VIP: {'; '.join(public)}"
     if quorum := "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items()):
         yield f"quorum: {quorum}"
     yield from maintain.lines(found["maintenance"])
+    if duties := found["maintenance_unknown"]:
+        yield f"maintenance: unknown for {', '.join(duties)}"
     yield from found["remarks"]
     days = {name: each["days_left"] for name, each in found["certificates"].items() if each["days_left"] is not None}
     if refused := [name for name, each in found["certificates"].items() if each["refused"]]:
@@ -50,6 +52,18 @@ def _summaries(found: Mapping[str, Any]) -> Iterator[str]:
         yield f"certificates: {len(days)}, {first} expires first, in {days[first]} days"
     if found["clouds_yaml"]:
         yield f"clients: OS_CLIENT_CONFIG_FILE={found['clouds_yaml']}"
+
+
+def _place(vip: Mapping[str, Any]) -> str:
+    if vip["holders"]:
+        return f"on {', '.join(vip['holders'])}"
+    return "unknown" if vip["unknown"] else "on no host"
+
+
+def _vip(vip: Mapping[str, Any], host: str) -> str:
+    if host in vip["holders"]:
+        return "active"
+    return "?" if host in vip["unknown"] else ""
 
 
 def _table(found: Mapping[str, Any], width: int) -> Table:
@@ -63,7 +77,7 @@ def _table(found: Mapping[str, Any], width: int) -> Table:
             table.add_column(name, no_wrap=True)
         table.add_row("address", *(host["address"] for host in hosts.values()))
         table.add_row("power", *(_power(host) for host in hosts.values()))
-        table.add_row("VIP", *("active" if name in found["vip"]["holders"] else "" for name in hosts))
+        table.add_row("VIP", *(_vip(found["vip"], name) for name in hosts))
         for service in services:
             table.add_row(service, *(_health(host, service) for host in hosts.values()))
     else:
@@ -71,8 +85,9 @@ def _table(found: Mapping[str, Any], width: int) -> Table:
             table.add_column(heading, overflow="fold")
         for name, host in hosts.items():
             unhealthy = ", ".join(service for service, state in host["services"].items() if state["ok"] is False)
-            vip = "active" if name in found["vip"]["holders"] else ""
-            table.add_row(name, host["address"], _power(host), vip, Text(unhealthy, style="red"))
+            if not host["reachable"] or host["unchecked"]:
+                unhealthy = unhealthy or "?"
+            table.add_row(name, host["address"], _power(host), _vip(found["vip"], name), Text(unhealthy, style="red"))
     return table
 
 
@@ -93,4 +108,4 @@ def _health(host: Mapping[str, Any], service: str) -> Text:
         case False:
             return Text("NOT HEALTHY", style="red")
         case _:
-            return Text("-", style="dim")
+            return Text("?" if host["services"][service]["unknown"] else "-", style="dim")

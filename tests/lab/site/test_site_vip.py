@@ -51,7 +51,7 @@ def await_move(lab: RunningLab, old: str) -> None:
 
 def test_status_and_certificates(lab: RunningLab) -> None:
     status = lab.json("status", exits=(0, 1))
-    assert status["public_vips"] == [{"address": each, "holders": status["vip"]["holders"]} for each in vips(lab)]
+    assert status["public_vips"] == [status["vip"] | {"address": each} for each in vips(lab)]
     certificate = status["certificates"]["api-public"]
     assert certificate["problems"] == []
     assert certificate["days_left"] > 30

@@ -146,7 +146,7 @@ def test_a_healthy_cloud(cloud: Cloud, state: State) -> None:
     state.clouds_yaml.write_text("")
     found = of(cloud, state, views())
     assert (found["ok"], found["problems"]) == (True, [])
-    assert found["vip"] == {"address": "10.71.0.10", "holders": ["c2"]}
+    assert found["vip"] == {"address": "10.71.0.10", "holders": ["c2"], "unknown": []}
     assert found["clouds_yaml"] == str(state.clouds_yaml)
     assert {name: (each["ok"], each["members"]) for name, each in found["quorum"].items()} == {
         "pacemaker": (True, 3),
@@ -332,7 +332,11 @@ def test_nothing_is_reachable(cloud: Cloud, state: State) -> None:
     found = of(cloud, state, dict.fromkeys(HOSTS, GONE))
     assert not found["ok"]
     codes = [line["code"] for line in found["lines"]]
-    assert codes[: 6 + len(HOSTS)] == ["VIP-NOT-ACTIVE", *["SERVICE-NO-QUORUM"] * 5, *["HOST-UNREACHABLE"] * len(HOSTS)]
+    assert codes[: 6 + len(HOSTS)] == [
+        "VIP-UNKNOWN",
+        *["SERVICE-QUORUM-UNKNOWN"] * 5,
+        *["HOST-UNREACHABLE"] * len(HOSTS),
+    ]
     assert "0 of 3" in found["quorum"]["galera"]["detail"]
     assert found["clouds_yaml"] is None
     drawn(found)
@@ -429,7 +433,8 @@ def test_facts_that_time_out_are_no_lost_quorum_or_vip(cloud: Cloud, state: Stat
     late = replace(member(), facts_timed_out=True)
     assert_problems(of(cloud, state, {name: with_member(name, "etcd", late) for name in CONTROL}))
     hung = replace(member(ok=False, seen="timed out after 30 s"), facts_timed_out=True)
-    assert_problems(of(cloud, state, {"c2": with_member("c2", "pacemaker", hung)}), ("SERVICE-UNHEALTHY", "c2"))
+    found = of(cloud, state, {"c2": with_member("c2", "pacemaker", hung)})
+    assert_problems(found, ("VIP-UNKNOWN", "c2"), ("SERVICE-UNHEALTHY", "c2"))
 
 
 def test_each_public_vip_needs_one_holder(state: State, tmp_path: Path) -> None:
@@ -437,6 +442,9 @@ def test_each_public_vip_needs_one_holder(state: State, tmp_path: Path) -> None:
     found = of(
         lab_with(tmp_path, *ON_PUBLIC), state, {name: with_member(name, "pacemaker", holds) for name in ("c1", "c3")}
     )
-    assert found["public_vips"] == [{"address": VIP, "holders": ["c1", "c3"]}, {"address": VIP6, "holders": []}]
+    assert found["public_vips"] == [
+        {"address": VIP, "holders": ["c1", "c3"], "unknown": []},
+        {"address": VIP6, "holders": [], "unknown": []},
+    ]
     assert_problems(found, ("VIP-DUPLICATE", VIP), ("VIP-NOT-ACTIVE", VIP6))
     assert f"{VIP} on c1, c3" in drawn(found)

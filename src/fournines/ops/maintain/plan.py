@@ -94,7 +94,7 @@ def majorities(cloud: Cloud, views: Views, host: str, exempt: Collection[str] = 
 
 
 def _serves(views: Views, host: str, service: str) -> bool:
-    """Whether the member on this host counts towards quorum. An unhealthy one does not."""
+    """Whether the member on this host counts towards quorum. An unhealthy one does not; a slow one may."""
     view = views.get(host)
     member = view.services.get(service) if view else None
-    return member is not None and (member.health is None or member.health.ok)
+    return member is not None and (member.health is None or member.health.ok or member.health_timed_out)

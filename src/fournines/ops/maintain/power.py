@@ -95,7 +95,11 @@ def _require_spare(site: Site, name: str) -> None:
             f"nines maintain {name} first; for a host that hangs, add --force",
             code="POWER-NOT-IN-MAINTENANCE",
         )
-    if running := guests(views, site.cloud)[0].get(name):
+    found, unknown = guests(views, site.cloud)
+    if name in unknown:
+        message = f"whether guests still run on {name} is unknown: its state could not be read"
+        raise NinesError(message, "see nines status; --force crashes any that do", code="POWER-GUESTS-UNKNOWN")
+    if running := found.get(name):
         message = f"guests that could not move still run on {name}: {some(running)}"
         raise NinesError(message, f"nines maintain {name} says why; --force crashes them", code="POWER-GUESTS-RUN")
     if views[name].reachable and (lost := majorities(site.cloud, views, name)):

@@ -185,7 +185,7 @@ def _backup(cloud: str) -> Mapping[str, Any]:
         "for": "30m",
         "labels": {"severity": "ticket"},
         "annotations": {
-            "summary": f"{cloud}: no backup from the last {STALE_S // 3600} hours",
+            "summary": f"{cloud}: no backup from the last {STALE_S // 3600} hours is known",
             "description": "The nightly backup fails, or nines watch cannot reach the controllers by SSH.",
             "action": f"nines status {cloud} names the controllers; nines backup -c {cloud} shows the cause.",
         },

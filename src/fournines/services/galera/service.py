@@ -160,6 +160,9 @@ class GaleraCluster(MariaDB, QuorumBased):
         members = DatabaseFacts.by_host(facts[self.name])
         yield from super().status_lines(cloud, facts)
         down = [host for host, member in members.items() if not member]
+        possibly_primary = [host for host, member in members.items() if member.unread or member.status == "Primary"]
+        if 2 * len(possibly_primary) > len(members):
+            return
         if 0 < 2 * len(down) < len(members) and not any(each.status == "Primary" for each in members.values()):
             yield StatusLine(
                 f"{self.name} has no primary component and may be waiting for {', '.join(down)}, which may have the "

@@ -81,8 +81,10 @@ def test_a_host_that_does_not_boot_is_named(rack: Rack, monkeypatch: pytest.Monk
         power_on_all(rack)
 
 
-def test_off_needs_maintenance_or_force(rack: Rack) -> None:
-    rack.marks["disabled"] = {"g1": "nines maintain", "g2": "somebody's own reason"}
+def test_off_needs_maintenance_or_force(rack: Rack, monkeypatch) -> None:
+    views = healthy(rack.cloud, disabled={"g1": "nines maintain", "g2": "somebody's own reason"})
+    views["g1"].services["compute-agent"] = member({"running": []})
+    monkeypatch.setattr(Rack, "look", lambda self: views)
     with pytest.raises(NinesError) as caught:
         power_off(rack, "g2")
     assert caught.value.code == "POWER-NOT-IN-MAINTENANCE"
@@ -112,6 +114,15 @@ def test_a_drained_host_keeps_its_power_while_a_guest_runs_there(rack: Rack, mon
     with pytest.raises(NinesError, match="rescued") as caught:
         power_off(rack, "g1")
     assert (caught.value.code, rack.fleet["g1"].state) == ("POWER-GUESTS-RUN", "on")
+
+
+def test_a_drained_host_keeps_its_power_while_its_guests_are_unknown(rack: Rack, monkeypatch) -> None:
+    views = healthy(rack.cloud, disabled={"g1": "nines maintain"})
+    views["g1"].services["compute-agent"] = member(None)
+    monkeypatch.setattr(Rack, "look", lambda self: views)
+    with pytest.raises(NinesError) as caught:
+        power_off(rack, "g1")
+    assert (caught.value.code, rack.fleet["g1"].state) == ("POWER-GUESTS-UNKNOWN", "on")
 
 
 def test_a_host_without_a_bmc(rack: Rack) -> None:

@@ -79,7 +79,7 @@ def test_a_failure_on_this_machine_leaves_the_hosts_unknown():
         ("ok ok gone", "degraded"),
         ("ok bad ok", "degraded"),
         ("bad pending pending", "degraded"),
-        ("bad bad gone", "unhealthy"),
+        ("bad bad gone", "degraded"),
         ("gone gone gone", "unknown"),
         ("none none none", "unchecked"),
     ],

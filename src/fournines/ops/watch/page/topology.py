@@ -38,7 +38,7 @@ class ServiceState:
         if found <= {"healthy"}:
             return "healthy" if found else "unchecked"
         if "unhealthy" in found:
-            return "degraded" if found & {"healthy", "unknown"} else "unhealthy"
+            return "degraded" if found & {"healthy", "unknown", "unreachable"} else "unhealthy"
         return "degraded" if {"healthy", "unreachable"} <= found else "unknown"
 
 

@@ -130,8 +130,14 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored, Networked):
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         yield from cell_status.status_lines(cloud, self.name, facts)
-        members = map(DatabaseFacts, facts[cells.name_in("galera", self.cell)].values())
-        if not any(facts[self.name].values()) and not any(each.status == "Primary" for each in members):
+        members = [*map(DatabaseFacts, facts[cells.name_in("galera", self.cell)].values())]
+        if any(facts[self.name].values()) or any(each.status == "Primary" for each in members):
+            return
+        voters = members or [*map(DatabaseFacts, facts[self.name].values())]
+        if 2 * sum(each.unread for each in voters) >= len(voters):
+            text = f"whether the cell {self.cell} serves is unknown: its controllers could not be read"
+            yield StatusLine(text, trouble=True, code="NOVA-CELL-UNKNOWN")
+        else:
             text = f"the cell {self.cell} is down: its guests cannot be changed or evacuated, and lists are partial"
             yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 
