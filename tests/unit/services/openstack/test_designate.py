@@ -96,7 +96,8 @@ def test_reverse_zones_cover_the_external_network(cloud, cidr, zones):
 def test_designate_reaches_controllers_and_the_listed_primaries(having):
     rules = egress.ruleset(having("designate: {transfer_from: [192.0.2.0/24, 192.0.2.9]}"))
     assert re.findall(r"^ +(.*) accept$", rules, re.M) == [
-        "ip daddr { 127.0.0.1, 10.71.0.10, 10.71.0.11, 10.71.0.12, 10.71.0.13 }",
+        "ip daddr { 127.0.0.1, 10.71.0.10, 10.71.0.11, 10.71.0.12, 10.71.0.13 } meta l4proto tcp",
+        "ip daddr { 127.0.0.1, 10.71.0.10, 10.71.0.11, 10.71.0.12, 10.71.0.13 } udp dport 53",
         "ip daddr 192.0.2.0/24 meta l4proto { tcp, udp } th dport 53",
     ]
 

@@ -1,7 +1,8 @@
 """Keeps Designate's connections inside the cloud.
 
 A customer names the primaries of a secondary zone, and a controller then connects to that address and port. No policy
-rule or option of Designate restricts them.
+rule or option of Designate restricts them. nftables admits only the listed primaries and the cloud's own servers, and
+`designate_transfers.py` keeps transfers off the latter.
 """
 
 from __future__ import annotations
@@ -11,8 +12,9 @@ from ipaddress import IPv4Address, collapse_addresses
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Directory, File, Resource
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import database, oslo, outbound
 from fournines.services.openstack.designate.options import NAME, options_of
+from fournines.services.openstack.patches.onhost.designate_transfers import PRIMARIES
 
 RULES = "/etc/fournines/designate-egress.nft"
 LOAD = f"/usr/sbin/nft -f {RULES}"
@@ -23,6 +25,8 @@ _DROP_INS = "/etc/systemd/system/nftables.service.d"
 def resources(cloud: Cloud) -> Iterable[Resource]:
     """The daemons' units must run `LOAD` before they start."""
     yield File(path=RULES, content=ruleset(cloud))
+    option = "services.designate.transfer_from"
+    yield outbound.rules_file(cloud, PRIMARIES, option=option, networks=options_of(cloud).transfer_from, endpoints=())
     # Debian's nftables.service flushes all rules.
     yield Directory(path=_DROP_INS)
     yield File(path=f"{_DROP_INS}/designate.conf", content=f"[Service]\nExecStartPost=-{LOAD}\nExecReload=-{LOAD}\n")
@@ -46,7 +50,8 @@ table {_TABLE} {{
 
 def _destinations(cloud: Cloud) -> Iterable[str]:
     own = ["127.0.0.1", cloud.vip, *(host.management for host in cloud.having("control"))]
-    yield f"ip daddr {{ {', '.join(own)} }}"
+    # A primary's serial is queried over UDP.
+    yield from (f"ip daddr {{ {', '.join(own)} }} {match}" for match in ("meta l4proto tcp", "udp dport 53"))
     server, (brokers, broker_port) = database.django_server(cloud), oslo.brokers(cloud)
     for address, port in ((str(server["HOST"]), server["PORT"]), *((each, broker_port) for each in brokers)):
         if address in own:

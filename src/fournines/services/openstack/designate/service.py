@@ -42,6 +42,7 @@ _CONF = "/etc/designate/designate.conf"
 _LOCKS = "/etc/designate/coordination.conf"
 """A file of its own, which the producer does not read."""
 _LEADER = "/usr/local/lib/fournines/etcd_leader.py"
+_WORKER = "/usr/local/lib/fournines/designate_worker.py"
 _ACTIVE = ("designate-central", "designate-worker", "designate-mdns")
 _PRODUCER = "designate-producer"
 
@@ -106,13 +107,13 @@ class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicte
         if _single_process(cloud):
             active = [single_process_worker(_ACTIVE[0], "designate_daemons.py", arguments)]
         else:
-            active = [
-                Worker(
-                    unit=unit, command=f"/usr/bin/{unit} {arguments}", processes=processes, listens="mdns" not in unit
-                )
-                for unit in _ACTIVE
-            ]
-        yield from (replace(worker, precondition=egress.LOAD) for worker in active)
+            central, worker, mdns = (
+                Worker(unit=unit, command=f"/usr/bin/{unit} {arguments}", processes=processes) for unit in _ACTIVE
+            )
+            launcher = File(path=_WORKER, content=on_host("designate_worker.py"))
+            worker = replace(worker, command=f"/usr/bin/python3 {_WORKER} {arguments}", program=launcher)
+            active = [central, worker, replace(mdns, listens=False)]
+        yield from (replace(each, precondition=egress.LOAD) for each in active)
         lease = f"https://127.0.0.1:{etcd.PORT} {authority_file(cloud)} {etcd.CLIENT_FILE} {_PRODUCER} {LEASE_S}"
         yield Worker(
             unit=_PRODUCER,

@@ -20,7 +20,7 @@ from fournines.services.openstack.common.onhost.outbound_guard import guard, is_
 from fournines.services.openstack.common.onhost.outbound_rule import may_connect
 from fournines.services.openstack.heat import template_rules
 from fournines.services.openstack.horizon.onhost import horizon_templates
-from fournines.services.openstack.patches.onhost import heat_urls
+from fournines.services.openstack.patches.onhost import designate_transfers, heat_urls
 from fournines.services.openstack.patches.onhost.glance_import import DOWNLOADS
 
 OPTION = "services.heat.template_networks"
@@ -187,6 +187,17 @@ def test_a_closed_server_gets_no_request_by_any_route(site, fetch):
             fetch(url)
     assert site.closed.asked == []
     assert get(site.closed.url) == b"template", "the daemon's own connections are free"
+
+
+def test_no_zone_is_transferred_from_a_closed_server(site, monkeypatch):
+    dnsutils = SimpleNamespace(do_axfr=get, exceptions=SimpleNamespace(XFRFailure=LookupError))
+    monkeypatch.setitem(sys.modules, "designate.dnsutils", dnsutils)
+    monkeypatch.setattr(designate_transfers, "PRIMARIES", site.rules)
+    designate_transfers.guard_transfers()
+    assert dnsutils.do_axfr(site.open.url) == b"template"
+    with pytest.raises(LookupError, match="internal"):
+        dnsutils.do_axfr(site.closed.url)
+    assert site.closed.asked == []
 
 
 def test_other_threads_are_free_meanwhile(site):

@@ -32,7 +32,7 @@ def guard(path: str) -> Generator[None]:
     def check(address: str, port: int) -> None:
         if not _allows(address, port, settings):
             # Without the address, which would tell the customer what an internal name resolves to.
-            reason = f"the URL leads to a private or internal address. An operator can allow it in {settings['option']}"
+            reason = f"the address is private or internal. An operator can allow it in {settings['option']}"
             refusals.append(PermissionError(reason))
             raise refusals[-1]
 

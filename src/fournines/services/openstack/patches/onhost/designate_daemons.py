@@ -4,11 +4,14 @@ import sys
 from importlib import import_module
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.designate_transfers import guard_transfers
+
 
 def serve() -> None:
     # This monkey-patches, and so must precede other imports.
     import_module("designate.cmd")
     modules: list[Any] = [import_module(f"designate.{name}.service") for name in ("central", "worker", "mdns")]
+    guard_transfers()
     conf: Any = import_module("designate.conf").CONF
     import_module("designate.utils").read_config("designate", sys.argv)
     import_module("oslo_log.log").setup(conf, "designate")
