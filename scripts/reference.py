@@ -32,7 +32,7 @@ from fournines.design import checks
 from fournines.design.predict import rates
 from fournines.drills import faults
 from fournines.drills.faults._daemon import DaemonFault, daemons
-from fournines.model import budgets, timers
+from fournines.model import budgets, profile, timers
 from fournines.model.columns import COLUMN_DESCRIPTIONS
 from fournines.model.keystone_pair import REPLICA
 from fournines.model.protocols import Configurable, FailsOver, Scheduled
@@ -426,7 +426,7 @@ def budget_tables() -> Iterator[str]:
     )
     yield "## Budgets"
     yield (
-        "The defaults, in seconds; a cloud file may [set its own](../prove/drills.md#your-own-budgets). "
+        "A lab's defaults, in seconds; a cloud file may [set its own](../prove/drills.md#your-own-budgets). "
         "0: no request may fail. ∞: requests may fail for as long as the fault lasts."
     )
     rows = []
@@ -434,6 +434,17 @@ def budget_tables() -> Iterator[str]:
         seconds = (budgets.budget([letter], [column]) for column in budgets.COLUMNS)
         rows.append((budgets.label(letter), *("∞" if each is None else f"{each:g}" for each in seconds)))
     yield table(("Class", *(f"`{column}`" for column in budgets.COLUMNS)), rows)
+    yield "Real hosts have longer [timers](timers.md) and more guests than a lab, and so these longer budgets:"
+    longer = [
+        (budgets.label(letter), ", ".join(f"`{column}` {seconds:g}" for column, seconds in row.items()))
+        for letter, row in profile.METAL.budgets.items()
+    ]
+    yield table(("Class", "Budgets"), longer)
+    yield (
+        "With OVN, `read` and `write` get 15 s after the loss of a database writer. With a public VIP on the external "
+        "network, the APIs get the budgets of `load-balancer-failure` after a `vswitch-failure`. "
+        "`nines explain CLASS --cloud FILE` shows the budgets in force."
+    )
     yield "## Columns"
     columns = COLUMN_DESCRIPTIONS.items()
     yield table(("Column", "Requests"), ((f"`{name}`", _capitalized(text)) for name, text in columns))

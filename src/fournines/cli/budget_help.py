@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
-from fournines.model.budgets import CLASSES, COLUMNS, NAMES, budget, label, letter_of
+from fournines.model.budgets import CLASSES, COLUMNS, NAMES, budget, in_force, label, letter_of
 from fournines.model.cloud import Cloud
 from fournines.model.columns import COLUMN_DESCRIPTIONS, Column, Letter
 
@@ -31,7 +31,7 @@ def explanation(word: str, cloud: Cloud, width: int) -> str:
         )
 
     def cell(letter: Letter, column: Column) -> str:
-        seconds = budget([letter], [column], cloud.budgets)
+        seconds = budget([letter], [column], in_force(cloud))
         text = "unlimited" if seconds is None else f"{seconds:g} s"
         return f"{text:>9}{'*' if column in cloud.budgets.get(letter, {}) else ' '} "
 

@@ -19,7 +19,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
     an active router         router_failover    three missed VRRP advertisements, plus the skew time
     an OVN gateway           gateway_failover   three missed BFD packets; not for distributed floating IPs
     an OVN database's leader ovn_failover       for Neutron and Octavia: an election, and their inactivity probe
-    a host with guests       guest_failover     declared down, fenced, guests rescheduled and booted
+    a host with guests       guest_failover     declared down, fenced, guests rescheduled in turn and booted
     guests' QEMU processes   guest_restarted    detected by libvirt, restarted in place
     guests' virtual switch   switch_back        restarted with its flows; the guests do not move
     a host for new guests    compute_marked_down   Nova's schedulers see it as down, or it is fenced sooner
@@ -27,7 +27,8 @@ failover times of a request's dependencies combine by **max**, not by sum:
     an OSD host              block_failover     for volumes and objects: missed heartbeats, reports, monitor consensus
 
 Two costs of a single request are **added**: one connection attempt to a server that is not yet marked down
-(`connect`), and the probe's median baseline latency, because a request in flight at the fault is lost too.
+(`connect`), and the probe's median baseline latency, because a request in flight at the fault is lost too. If only the
+VIP's HAProxy failed, no server is down, and no attempt is lost.
 
 The bound applies to the true outage. A measured upper bound may exceed it by the probe's resolution, up to one interval
 at each end. So upper <= bound confirms it, lower > bound violates it, and anything between is inconclusive.
@@ -89,12 +90,12 @@ hung             qualifier: the component keeps its connections open but stops r
 _APIS = frozenset[Part]({"vip", "route", "writer", "takeover", "member", "balancer", "hung"})
 
 
-def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float) -> float:
+def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float, guests: int = 1) -> float:
     """Upper bound, in seconds, on the probe's outage after the loss of `lost`. 0: the probe depends on none of it.
 
-    `request_s` is the probe's baseline latency.
+    `request_s` is the probe's baseline latency. `guests` is their number on a compute host.
     """
-    waits = [_of_column(timers, lost, column, commits=probe.commits) for column in probe.columns]
+    waits = [_of_column(timers, lost, column, guests, commits=probe.commits) for column in probe.columns]
     if (
         "ovsdb" in lost
         and not probe.guest_path
@@ -108,7 +109,7 @@ def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float
     return max(waits) + request_s if any(waits) else 0.0
 
 
-def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commits: bool) -> float:
+def _of_column(timers: Timers, lost: Collection[Part], column: Column, guests: int, *, commits: bool) -> float:
     """`bound` for one column, without the request latency. `commits`: the request needs a database commit."""
     if column == "dns":
         return 0.0
@@ -120,17 +121,19 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         waits = [timers.router_failover()] if column == "fip" and "router" in lost else []
         waits += [timers.gateway_failover()] if column == "fip" and "gateway" in lost else []
         waits += [timers.network_reassigned()] if column == "dhcp" and "dhcp" in lost else []
-        waits += [timers.guest_failover()] if "guests" in lost else []
+        waits += [timers.guest_failover(guests)] if "guests" in lost else []
         waits += [timers.guest_restarted()] if "qemu" in lost else []
         waits += [timers.switch_back] if "switch" in lost else []
         return max(waits, default=0.0)
     if "takeover" in lost:
-        return max(timers.disk_failover(), _of_guests(timers, lost, column)) + timers.connect
-    moved = _of_guests(timers, lost, column)
+        return max(timers.disk_failover(), _of_guests(timers, lost, column, guests)) + timers.connect
+    moved = _of_guests(timers, lost, column, guests)
     if "broker" in lost and column in ("create", "attach"):
         moved = max(moved, timers.bus_failover())
     if not _APIS & set(lost) and not (column == "s3" and {"osds", "osd"} & {*lost}):
         return moved
+    if _APIS & set(lost) == {"balancer"} and not {"osds", "osd"} & {*lost}:
+        return max(moved, timers.monitored_failover())
     waits = [moved]
     if column == "s3" and "osds" in lost:
         waits.append(timers.block_failover())
@@ -153,12 +156,12 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
     return max(waits) + timers.connect
 
 
-def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
+def _of_guests(timers: Timers, lost: Collection[Part], column: Column, guests: int) -> float:
     """Creates recover once Nova excludes the host; an attach may be for a guest that is itself failing over."""
     if "guests" not in lost:
         return timers.guest_restarted() if "qemu" in lost and column == "attach" else 0.0
     if column == "attach":
-        return timers.guest_failover()
+        return timers.guest_failover(guests)
     return timers.compute_marked_down() if column == "create" else 0.0
 
 

@@ -59,8 +59,9 @@ from fournines.drills.workload import Workload, WorkloadRun, prepared
 from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, timeout_factor
-from fournines.model.budgets import budget
+from fournines.model.budgets import budget, in_force
 from fournines.model.cloud import Cloud
+from fournines.model.evacuation import guests_per_host
 from fournines.ops import status
 from fournines.ops.alerts.client import Alerting
 from fournines.ops.facts import Views
@@ -254,12 +255,14 @@ class Run:
             leftovers.clear()
             healed.callback(leftovers.remove_guests, notes.append)
             workload = healed.enter_context(self.workload(results.folder))
-            letters, own = classes(fault, names, self.cloud), self.cloud.budgets
+            letters = classes(fault, names, self.cloud)
+            own = in_force(self.cloud)
+            guests = guests_per_host(self.cloud)
             beats = tuple(beat_of(each, self.speed, self.focus, budget(letters, each.columns, own)) for each in probes)
             assigned = [replace(each, beat=beats[probes.index(each.probe)]) for each in assigned]
             here = tuple(beat for beat in beats if beat.probe not in remote)
             plan = Plan(api=api, beats=here, samples=results.samples, connections=self.connections)
-            failover = max([bound(self.cloud.timers, lost, probe, 0) for probe in probes], default=0)
+            failover = max([bound(self.cloud.timers, lost, probe, 0, guests) for probe in probes], default=0)
 
             def on_forecast(baseline: Sequence[Sample]) -> None:
                 if self.on_forecast:
@@ -277,6 +280,7 @@ class Run:
                         beat.interval_s,
                         fault.bounded and not fault.blocks,
                         budgets=own,
+                        guests=guests,
                         deadline_s=beat.deadline_s,
                         focus=self.focus,
                     )

@@ -12,9 +12,10 @@ from fournines.clients.probes import GUEST, Probe
 from fournines.drills.bounds import Part, bound
 from fournines.drills.faults import Fault
 from fournines.drills.impact import classes
-from fournines.model.budgets import budget
+from fournines.model.budgets import budget, in_force
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
+from fournines.model.evacuation import guests_per_host
 from fournines.services.openstack.neutron.backend import distributes_floating_ips
 
 
@@ -70,12 +71,13 @@ def forecast(
     medians: Mapping[str, float] = {name: median(each) for name, each in latencies.items()}
     expected: list[Expected] = []
     for probe in probes:
-        most = bound(cloud.timers, affecting(lost, fault, probe, cloud), probe, medians.get(probe.name, 0.0))
+        parts = affecting(lost, fault, probe, cloud)
+        most = bound(cloud.timers, parts, probe, medians.get(probe.name, 0.0), guests_per_host(cloud))
         expected.append(
             Expected(
                 probe,
                 most if (fault.bounded and not fault.blocks) or not most else None,
-                budget(letters, probe.columns, cloud.budgets),
+                budget(letters, probe.columns, in_force(cloud)),
             )
         )
     roles = {role for name in hosts for role in cloud.host(name).roles}

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from fournines.design.predict.public_path import crosses_switch
 from fournines.drills.bounds import Part
 from fournines.drills.faults import Fault
 from fournines.model import cells
 from fournines.model.budgets import ROLES
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
+from fournines.model.public_path import crosses_switch
 from fournines.ops.facts import (
     DHCP,
     GALERA,

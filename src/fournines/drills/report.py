@@ -286,11 +286,12 @@ def probe_report(
     bounded: bool = True,
     *,
     budgets: OwnBudgets | None = None,
+    guests: int = 1,
     deadline_s: float | None = None,
     focus: str | None = None,
 ) -> ProbeReport:
     """Evaluate one probe's samples. Pure. `bounded`: timers end the outage, rather than the heal."""
-    most = bound(timers, lost, probe, baseline_latency(samples, marks))
+    most = bound(timers, lost, probe, baseline_latency(samples, marks), guests)
     return evaluate_samples(
         name=probe.name,
         service=probe.service,

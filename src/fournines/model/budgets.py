@@ -10,8 +10,9 @@ from collections.abc import Collection, Mapping
 from types import MappingProxyType
 from typing import get_args
 
-from fournines.model.cloud import Role
+from fournines.model.cloud import Cloud, Role
 from fournines.model.columns import ClassName, Column, Letter, OwnBudgets
+from fournines.model.public_path import crosses_switch
 
 CLASSES: Mapping[Letter, str] = MappingProxyType(
     {
@@ -54,7 +55,12 @@ _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
     "S": (0, 0, 0, 10, 0, 0, 6, 15, 0, 0, 0, 0),
     "-": (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0),
 }
+"""The defaults for a lab with Open vSwitch agents. `in_force` adds what other clouds need."""
 
+_OVN: OwnBudgets = {"C": {"read": 15, "write": 15}}
+"""Neutron leaves a hung OVN database only after its inactivity probe."""
+_PUBLIC_BRIDGE: OwnBudgets = {"S": {**dict.fromkeys(("token", "read", "write", "image", "s3", "ui"), 5), "attach": 10}}
+"""A public VIP on a failed switch must move, as in class B."""
 
 ROLES: Mapping[Role, Letter] = MappingProxyType(
     {"control": "D", "storage": "F", "network": "G", "compute": "H", "cell": "D"}
@@ -76,10 +82,24 @@ def label(letter: str) -> str:
     return f"{NAMES[known]} ({known})" if known else letter
 
 
+def in_force(cloud: Cloud) -> OwnBudgets:
+    """The cloud's budgets that differ from the table: for its profile and its design, then those of its file."""
+    layers = [cloud.profile.budgets]
+    if "ovn-db" in cloud.services:
+        layers.append(_OVN)
+    if crosses_switch(cloud):
+        layers.append(_PUBLIC_BRIDGE)
+    found: dict[Letter, dict[Column, float]] = {}
+    for layer in (*layers, cloud.budgets):
+        for letter, seconds in layer.items():
+            found.setdefault(letter, {}).update(seconds)
+    return found
+
+
 def budget(letters: Collection[Letter], columns: Collection[Column], own: OwnBudgets | None = None) -> float | None:
     """The largest budget, in seconds, among these fault classes and columns; None if any of them is unlimited.
 
-    `own`: `Cloud.budgets`, which replace the defaults.
+    `own`: those `in_force` for a cloud, which replace the table's.
     """
     found = [
         (own or {}).get(letter, {}).get(column, None if letter == "X" else _TABLE[letter][COLUMNS.index(column)])

@@ -227,6 +227,7 @@ class Load:
     """Before replication."""
     requests_at_once: int | None = None
     """Peak concurrent requests on the busiest API."""
+    guests: int | None = None
 
 
 @dataclass(frozen=True, slots=True, weakref_slot=True)

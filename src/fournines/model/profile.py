@@ -7,10 +7,11 @@ Container limits (kernel-wide sysctls, libvirt's cgroups) are not here: they fol
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 from fournines.model import timers
+from fournines.model.columns import OwnBudgets
 from fournines.model.timers import Timers
 
 ASSUMED_CORES, ASSUMED_GIGABYTES = 8, 32
@@ -76,6 +77,10 @@ class Profile:
 
     name: Literal["lab", "metal"]
     timers: Timers
+    budgets: OwnBudgets = field(hash=False)
+    """The default budgets that differ from the table in `budgets.py`, because these timers need more."""
+    assumed_guests: int
+    """Guests on each compute host, if the cloud file has no `load`."""
 
     # Hosts
     operator_hosts: bool
@@ -131,6 +136,8 @@ class Profile:
 LAB = Profile(
     name="lab",
     timers=timers.LAB,
+    budgets={},
+    assumed_guests=1,
     operator_hosts=False,
     production_checks=False,
     fence_action="off",
@@ -175,6 +182,14 @@ LAB = Profile(
 METAL = Profile(
     name="metal",
     timers=timers.METAL,
+    # These wait for timers that evict a member or fence a host, where a false alarm costs more than the wait.
+    budgets={
+        "C": dict.fromkeys(("token", "read", "write", "image", "s3", "ui"), 15),
+        "F": {"s3": 35},
+        "H": {"create": 30, "attach": 300, "volume-io": 300, "fip": 300, "dhcp": 300},
+        "O": dict.fromkeys(("create", "attach", "volume-io", "image", "s3"), 10),
+    },
+    assumed_guests=20,
     operator_hosts=True,
     production_checks=True,
     fence_action="reboot",

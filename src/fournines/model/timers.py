@@ -125,6 +125,9 @@ class Timers(BaseModel):
     guest_start: Estimate
     """Assumed estimate: seconds from fencing until an evacuated guest responds, including scheduling, port binding and
     boot. One run in a lab under full probe load took 49 s."""
+    guest_queue: Estimate = 11
+    """Estimate: seconds that each further guest of a lost host adds to its evacuation. Measured once, with 20 guests in
+    a lab; assumed for real hosts."""
     switch_back: Estimate
     """Estimate: seconds until a crashed or hung Open vSwitch runs again with its guests' flows restored. Measured at up
     to 5.6 s in three lab drills; assumed for real hosts."""
@@ -247,10 +250,11 @@ class Timers(BaseModel):
         """Upper bound for the southbound database to pass the lock of a silent ovn-northd on."""
         return max(self.ovn_failover(), 2 * self.ovn_slow_probe)
 
-    def guest_failover(self) -> float:
-        """Upper bound for an evacuated guest to respond after its host lost power. Assumes that a health check passed
-        just before the fault and that every later check runs into its timeout."""
-        return self._guest_host_fenced() + self.guest_start
+    def guest_failover(self, guests: float = 1) -> float:
+        """Upper bound for the last of these guests to respond elsewhere after its host lost power. Assumes that a
+        health check passed just before the fault and that every later check runs into its timeout. Instance HA
+        requests one evacuation after another, and each destination serializes their claims."""
+        return self._guest_host_fenced() + self.guest_start + (guests - 1) * self.guest_queue
 
     def guest_restarted(self) -> float:
         """Upper bound for a guest to respond after its QEMU process died on a live host. The host's agent polls libvirt

@@ -11,8 +11,10 @@ from dataclasses import dataclass
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
-from fournines.model.budgets import CLASSES, budget
+from fournines.model.budgets import CLASSES, budget, in_force
 from fournines.model.columns import Column, Letter
+from fournines.model.evacuation import guests_per_host
+from fournines.model.public_path import crosses_switch
 from fournines.model.resolve import with_membership
 from fournines.model.timers import Timers
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
@@ -26,8 +28,8 @@ BUDGET = Code(
     "a failover may exceed its budget",
     "The configured timers bound the outage that clients see after each class of fault: detection plus takeover. "
     "Drills are judged against that bound, and the budget is the outage that `nines drill` allows for the class. "
-    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. Only what the cloud file chose is reported: "
-    "timers, budgets, strategies and options. For the bounds of the defaults, see docs/plan/limits.md.",
+    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. Every overrun is reported: as a warning if "
+    "a timer is longer than its default, otherwise as a note.",
     f"{_FIX}Shorten the named timer if your hardware allows it (for a measured value such as `fence`, measure it and "
     "enter the result), or plan for the bound and add the finding to `accept`.",
 )
@@ -63,8 +65,6 @@ class _Bound:
     seconds: Callable[[Timers], float]
     what: str
     """The event that ends the outage."""
-    chosen: bool = False
-    """It follows from a strategy or option in the cloud file."""
 
 
 class TimingCheck(Check):
@@ -93,31 +93,38 @@ def _bounds(design: Design) -> Iterable[_Bound]:
             if _active_backup(design, "galera")
             else "a new database writer takes over"
         )
-        yield _Bound("C", (*apis, *_CREATED), _plus_connect(writer), event, _active_backup(design, "galera"))
+        yield _Bound("C", (*apis, *_CREATED), _plus_connect(writer), event)
         if not _active_backup(design, "galera"):
             hung = "a hung database writer is replaced"
             yield _Bound("C", (*apis, *_CREATED), _plus_connect(Timers.database_hung), hung)
     if vip := costs.get("haproxy"):
         lost = [vip, *([writer] if writer else [])]
         moved = " with the database" if _active_backup(design, "galera") else ""
-        yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}", bool(moved))
+        yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}")
         mover = "BGP" if design.cloud.anycast else "Pacemaker"
-        yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, f"{mover} moves the VIP to a healthy HAProxy")
+        event = f"{mover} moves the VIP to a healthy HAProxy"
+        yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, event)
+        if crosses_switch(design.cloud):
+            yield _Bound("S", (*apis, *_CREATED), Timers.monitored_failover, event)
     if len(design.hosts_of("keystone")) > 1:
         frozen = _plus_connect(Timers.api_hung)
         yield _Bound("B", (*apis, *_CREATED), frozen, "HAProxy marks a hung API server down")
     if bus := costs.get("rabbitmq"):
         event = "the broker runs on another host" if _active_backup(design, "rabbitmq") else "queues elect new leaders"
-        yield _Bound("E", _CREATED, bus, event, _active_backup(design, "rabbitmq"))
+        yield _Bound("E", _CREATED, bus, event)
     if blocks := costs.get("ceph-osd"):
         yield _Bound("F", (*_CREATED, "volume-io", "image"), blocks, "Ceph marks the host's OSDs down")
-        if "radosgw" in design.cloud.services:
-            yield _Bound("F", ("s3",), _plus_connect(blocks), "Ceph marks the host's OSDs down")
+        objects: tuple[Column, ...] = ("s3",) if "radosgw" in design.cloud.services else ()
+        yield _Bound("F", objects, _plus_connect(blocks), "Ceph marks the host's OSDs down")
         disk = _plus_connect(Timers.osd_failover)
-        yield _Bound("O", (*_CREATED, "volume-io", "image"), disk, "its peers report the OSD down")
-    if guests := costs.get("compute-agent"):
+        yield _Bound("O", (*_CREATED, "volume-io", "image", *objects), disk, "its peers report the OSD down")
+    if design.hosts_of("nova-compute"):
+        yield _Bound("S", ("fip", "dhcp"), lambda timers: timers.switch_back, "its guests' flows are restored")
+    if "compute-agent" in costs:
         columns: tuple[Column, ...] = ("attach", "volume-io", "fip", "dhcp")
-        yield _Bound("H", columns, guests, "the host is fenced and its guests are evacuated")
+        guests = guests_per_host(design.cloud)
+        event = f"the host is fenced and {'its guest is' if guests == 1 else f'its {guests} guests are'} evacuated"
+        yield _Bound("H", columns, lambda timers: timers.guest_failover(guests), event)
         yield _Bound("H", ("create",), Timers.compute_marked_down, "Nova stops scheduling guests to the host")
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
@@ -126,10 +133,11 @@ def _bounds(design: Design) -> Iterable[_Bound]:
         for letter in ("G", "S"):
             yield _Bound(letter, ("fip",), gateway, "BFD fails over to another gateway")
     if leader := costs.get("ovn-db"):
-        yield _Bound("D", ("write", "create"), leader, "Neutron reconnects to OVN's new leader")
+        for letter in ("C", "D"):
+            yield _Bound(letter, ("read", "write", "create"), leader, "Neutron reconnects to OVN's new leader")
     if one_agent_per_network(design.cloud):
         event = "its networks are rescheduled to another DHCP agent"
-        yield _Bound("G", ("dhcp",), Timers.network_reassigned, event, chosen=True)
+        yield _Bound("G", ("dhcp",), Timers.network_reassigned, event)
 
 
 def _active_backup(design: Design, service: str) -> bool:
@@ -152,16 +160,16 @@ def _plus_connect(*costs: Callable[[Timers], float]) -> Callable[[Timers], float
 
 
 def _budgets(design: Design) -> Iterable[Finding]:
+    own = in_force(design.cloud)
     over: dict[Letter, list[tuple[_Bound, float, list[Column]]]] = {}
     for bound in _bounds(design):
         seconds = bound.seconds(design.timers)
         late: list[Column] = [
             column
             for column in bound.columns
-            if (allowed := budget({bound.letter}, (column,), design.cloud.budgets)) is not None
-            and seconds > allowed + _ROUNDING
+            if (allowed := budget({bound.letter}, (column,), own)) is not None and seconds > allowed + _ROUNDING
         ]
-        if late and not _as_shipped(design, bound, late):
+        if late:
             over.setdefault(bound.letter, []).append((bound, seconds, late))
     by_default: dict[str, str] = {}
     for letter, found in over.items():
@@ -169,7 +177,7 @@ def _budgets(design: Design) -> Iterable[Finding]:
         for bound, seconds, late in found:
             budgets: dict[float, list[Column]] = {}
             for column in late:
-                budgets.setdefault(budget({letter}, (column,), design.cloud.budgets) or 0, []).append(column)
+                budgets.setdefault(budget({letter}, (column,), own) or 0, []).append(column)
             of = ", ".join(f"{number(most)} s ({', '.join(columns)})" for most, columns in budgets.items())
             texts.append(f"{number(seconds)} s until {bound.what}, against a budget of {of}")
         worst = max(found, key=lambda each: each[1])[0]
@@ -192,20 +200,14 @@ def _budgets(design: Design) -> Iterable[Finding]:
             "default timers",
             f"Clients may wait too long after {'; '.join(by_default)}. Main contributors: {timers}",
             ("provider", "kind"),
-            fix="measure the real outages with `nines drill`, and lower `timers` only if they are too long",
+            fix="measure the real outages with `nines drill`, then correct the estimates under `timers`, or set "
+            "`budgets` that you can keep",
             severity="note",
         )
 
 
 def _defaults(design: Design) -> Timers:
     return with_membership(design.cloud.profile.timers, design.cloud.services.get("corosync"))
-
-
-def _as_shipped(design: Design, bound: _Bound, columns: Iterable[Column]) -> bool:
-    """Whether the cloud file chose neither the bound nor its budgets. docs/plan/limits.md lists those overruns."""
-    own = design.cloud.budgets
-    same = all(budget({bound.letter}, (each,), own) == budget({bound.letter}, (each,)) for each in columns)
-    return same and not bound.chosen and _is_default(design, bound)
 
 
 def _is_default(design: Design, bound: _Bound) -> bool:

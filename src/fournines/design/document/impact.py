@@ -14,6 +14,7 @@ from fournines.design.checks import Design
 from fournines.design.checks._parts import hosts_by_dependency
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host
+from fournines.model.evacuation import guests_per_host
 from fournines.services import service_as
 from fournines.services.openstack.neutron.service import NeutronOptions
 from fournines.services.protocols import Replicated
@@ -152,4 +153,4 @@ def _evacuation(design: Design, loss: Loss, lost: Sequence[Host], instance_ha: O
     majority = 2 * len(lost) > len(design.hosts_of("nova-compute"))
     if majority or isinstance(instance_ha, str) or not loss.can_fence(lost):
         return "operator"
-    return instance_ha + design.timers.guest_failover()
+    return instance_ha + design.timers.guest_failover(len(lost) * guests_per_host(design.cloud))

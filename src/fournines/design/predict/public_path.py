@@ -6,12 +6,8 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Needs
 from fournines.model.networks import EXTERNAL
+from fournines.model.public_path import crosses_switch
 from fournines.services.bind import service as bind
-
-
-def crosses_switch(cloud: Cloud) -> bool:
-    """Whether the public VIP is on Open vSwitch's external bridge, on the controllers that run Open vSwitch."""
-    return any(each.network == EXTERNAL for each in cloud.public_vips) and "openvswitch" in cloud.services
 
 
 def with_public_path(cloud: Cloud) -> Cloud:

@@ -15,6 +15,7 @@ from fournines.drills.audits._polling import poll_until_ok
 from fournines.drills.inventory import Inventory
 from fournines.drills.request_rate import now
 from fournines.hosts import timeout_factor
+from fournines.model.evacuation import guests_per_host
 from fournines.ops.facts import AGENT, guests, members
 
 Running = Mapping[str, Collection[str]]
@@ -32,5 +33,5 @@ def poll_guests(evidence: Evidence, judge: Judge) -> tuple[Outcome, str]:
         seen = views.pop() if views else inspect(evidence.cloud, evidence.fleet, hosts, retry=False)
         return judge(inventory.take(evidence.api), *guests(seen, evidence.cloud))
 
-    timeout = evidence.cloud.timers.guest_failover() * timeout_factor()
+    timeout = evidence.cloud.timers.guest_failover(guests_per_host(evidence.cloud)) * timeout_factor()
     return poll_until_ok(look, timeout, pace=lambda: now(evidence.cloud))

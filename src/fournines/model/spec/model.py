@@ -159,6 +159,9 @@ class ServiceChoice(BaseModel):
 class Load(Model):
     """The expected workload, which `nines check` compares with the cloud's capacity."""
 
+    guests: Annotated[int, Field(ge=0, le=10_000_000)] | None = None
+    """Number of guests, which decides how long an evacuation takes. Default: one for every 4 of `guest_vcpus`, else
+    for every 8 GiB of `guest_memory_gigabytes`, else 20 on each compute host, or 1 in a lab."""
     guest_vcpus: Annotated[int, Field(ge=0)] | None = None
     """Total vCPUs of all guests."""
     guest_memory_gigabytes: Annotated[int, Field(ge=0)] | None = None

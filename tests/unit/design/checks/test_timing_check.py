@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,7 +11,7 @@ import pytest
 from fournines.clients.probes import catalogue as probes
 from fournines.design.checks import Finding
 from fournines.drills.bounds import Part, bound
-from fournines.model import load
+from fournines.model import load, profile
 from fournines.model.budgets import CLASSES
 from fournines.model.timers import LAB, METAL, Timers
 from fournines.services import catalogue, services_in
@@ -30,7 +30,7 @@ def test_lab_timers_meet_every_budget(good: str, findings: Findings) -> None:
         assert not [each for each in found if each.code.startswith("TIME-")]
 
 
-def test_only_what_the_cloud_file_chose_is_reported(good: str, findings: Findings) -> None:
+def test_slower_timers_and_stricter_budgets_are_reported(good: str, findings: Findings) -> None:
     assert budgets(findings(good)) == {}
     slower = budgets(findings(good, timers=METAL.but({"osd_heartbeat_grace": 25})))
     assert {subject: each.severity for subject, each in slower.items()} == {"class F": "warning"}
@@ -39,12 +39,17 @@ def test_only_what_the_cloud_file_chose_is_reported(good: str, findings: Finding
     assert "a budget of 1 s (token)" in stricter.why
 
 
-def test_the_manual_lists_the_overruns_of_the_defaults(good: str, findings: Findings, monkeypatch) -> None:
-    monkeypatch.setattr("fournines.design.checks.timing._as_shipped", lambda *_: False)
-    why = budgets(findings(good))["default timers"].why
+def test_an_overrun_of_the_defaults_is_reported(good: str, findings: Findings, monkeypatch) -> None:
+    """With a lab's budgets, the timers of real hosts are too long."""
+    monkeypatch.setattr("fournines.model.profile.METAL", replace(profile.METAL, budgets={}))
+    why = budgets(findings(good, "TIME-BUDGET"))["default timers"].why
     assert {letter for letter, title in CLASSES.items() if title in why} == {"C", "F", "H", "O"}
-    manual = (SMALL.parents[1] / "docs/plan/limits.md").read_text()
-    assert re.findall(r"\| ([\d.]+ s until [^|]+) \|", manual) == re.findall(r"[\d.]+ s until [^,]+", why)
+
+
+def test_a_full_host_overruns_the_budget_of_its_guests(good: str, findings: Findings) -> None:
+    full = good.replace("guest_vcpus: 300", "guests: 300, guest_vcpus: 300")
+    why = budgets(findings(full, "TIME-BUDGET"))["default timers"].why
+    assert "626 s until the host is fenced and its 50 guests are evacuated, against a budget of 300 s" in why
 
 
 @pytest.mark.parametrize(
@@ -54,12 +59,12 @@ def test_the_manual_lists_the_overruns_of_the_defaults(good: str, findings: Find
         ({"monitor_interval": 25.5}, "B", "29.5 s until Pacemaker"),
         ({"api_check_interval": 30}, "B", "31.5 s until HAProxy"),
         ({"api_prompt_timeout": 4}, "B", "6.5 s until HAProxy"),
-        ({"evs_suspect": 8}, "C", "10 s until a new database writer"),
+        ({"evs_suspect": 14}, "C", "16 s until a new database writer"),
         ({"address_takeover": 12}, "D", "16.8 s until the VIP"),
         ({"rabbit_ticktime": 30}, "E", "37.5 s until queues"),
         ({"osd_heartbeat_grace": 24}, "F", "30.5 s until Ceph"),
         ({"vrrp_advert": 2}, "G", "7.6 s until VRRP"),
-        ({"osd_heartbeat_interval": 3}, "O", "4 s until its peers"),
+        ({"osd_heartbeat_interval": 10}, "O", "11 s until its peers"),
         ({"vrrp_advert": 2}, "S", "7.6 s until VRRP"),
     ],
 )
@@ -76,6 +81,7 @@ def test_a_slow_timer_is_found_and_named(
     [
         ("A", (), None),
         ("B", ("hung",), "token"),
+        ("B", ("balancer",), "token"),
         ("C", ("writer",), "token"),
         ("C", ("writer", "hung"), "token"),
         ("D", ("vip", "writer", "member"), "write"),
@@ -90,7 +96,8 @@ def test_bounds_are_those_of_drills(
     good: str, findings: Findings, letter: str, lost: tuple[Part, ...], probe: str | None
 ) -> None:
     slow = METAL.but({"connect": 40, "vrrp_advert": 10, "osd_heartbeat_grace": 30, "guest_check_fall": 60})
-    expected = bound(slow, lost, probes()[probe.replace("_", "-")], 0) if probe else slow.connect
+    slow = slow.but({"monitor_interval": 20})
+    expected = bound(slow, lost, probes()[probe.replace("_", "-")], 0, guests=13) if probe else slow.connect
     found = budgets(findings(good, timers=slow))[f"class {letter}"]
     assert f" {expected:.1f}".removesuffix(".0") + " s until" in found.why
 

@@ -63,7 +63,7 @@ def test_an_outage_is_the_longest_failover():
     assert "volume-io" not in controller
     assert dict(impact("host sto9", "racks").services)["volume-io"] == timers.block_failover()
     assert dict(impact("disk d1 of sto9", "racks").services)["volume-io"] == timers.osd_failover()
-    assert impact("host cmp07", "racks").guests == timers.guest_failover()
+    assert impact("host cmp07", "racks").guests == timers.guest_failover(34)
     assert impact("feed a", "racks").services == ()
 
 
