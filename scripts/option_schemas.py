@@ -15,6 +15,7 @@ from __future__ import annotations
 import ast
 import json
 import multiprocessing
+import re
 import subprocess
 import sys
 import tempfile
@@ -33,6 +34,11 @@ SETTINGS = (
     *("django/conf/global_settings.py", "horizon/defaults.py", "openstack_auth/defaults.py"),
     *("openstack_dashboard/defaults.py", "openstack_dashboard/settings.py"),
 )
+LOADABLE = re.compile(
+    r"\w*(Driver|Scheduler|Weigher|Filter|Manager|API|Handler|Provider)\w*|Dnsmasq"
+    r"|all_filters|all_weighers|(standard|select)_extensions"
+)
+PLUGIN_GROUPS = re.compile(r"(castellan|cinder|keystone|neutron|oslo\.messaging\.notify)\.")
 PLUGIN_SETTINGS = ("heat_dashboard/local_settings.d", "masakaridashboard/local/local_settings.d")
 
 
@@ -172,6 +178,35 @@ def python_type(value: ast.expr) -> str:
     return {ast.Dict: "dict", ast.List: "list", ast.Tuple: "list"}.get(type(value), "any")
 
 
+def code() -> dict[str, dict[str, list[str]]]:
+    """What an option can name: the dotted paths of drivers and the like, and the entry points of each group."""
+    plugins: dict[str, set[str]] = {}
+    for each in distributions():
+        for point in each.entry_points:
+            if PLUGIN_GROUPS.match(point.group):
+                plugins.setdefault(point.group, set()).add(point.name)
+    classes = {project: sorted(loadable(project)) for project in ("cinder", "neutron", "nova")}
+    return {"classes": classes, "plugins": {group: sorted(names) for group, names in plugins.items()}}
+
+
+def loadable(project: str) -> set[str]:
+    """Reads the source: most drivers cannot be imported without a vendor's library."""
+    found: set[str] = set()
+    for path in (LIBRARIES / project).rglob("*.py"):
+        if {"tests", "objects", "extensions", "openstack"} & {*path.parts}:
+            continue
+        module = ".".join(path.relative_to(LIBRARIES).with_suffix("").parts).removesuffix(".__init__")
+        for node in ast.parse(path.read_text(encoding="utf-8")).body:
+            match node:
+                case ast.Assign(targets=[ast.Name(id="MAPPING")]) if module == "cinder.volume.manager":
+                    # The former paths of drivers, which Cinder still translates.
+                    found.update(ast.literal_eval(node.value))
+                case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.Assign(targets=[ast.Name(id=name)]):
+                    if LOADABLE.fullmatch(name):
+                        found.add(f"{module}.{name}")
+    return found
+
+
 def dumped(value: Any, depth: int) -> str:
     """JSON with a line for each key down to `depth`, which keeps the diffs readable."""
     if not depth:
@@ -186,8 +221,10 @@ def main(folder: Path, wanted: list[str]) -> None:
         (folder / f"{name}.json").write_text(dumped(value, depth) + "\n")
 
     others: dict[str, Callable[[], object]] = {"ceph": ceph, "horizon": horizon}
-    for name in wanted or (*others, "openstack"):
-        if name in others:
+    for name in wanted or (*others, "code", "openstack"):
+        if name == "code":
+            write(name, code(), 2)
+        elif name in others:
             write(name, others[name]())
         else:
             options, rules = openstack()

@@ -255,3 +255,43 @@ def test_identity_providers_are_listed_with_their_counterpart(site):
     assert "oidc" not in result.services
     wanted = "`services.oidc` yourself for: keystone_federation_oidc_scopes, keystone_identity_providers"
     assert wanted in " ".join(result.dropped.split())
+
+
+@pytest.mark.parametrize(
+    ("file", "section", "key", "value", "kept"),
+    [
+        ("cinder.conf", "DEFAULT", "backup_driver", "cinder.backup.drivers.ceph", None),
+        ("cinder.conf", "DEFAULT", "backup_driver", "cinder.backup.drivers.ceph.CephBackupDriver", True),
+        ("cinder.conf", "DEFAULT", "backup_driver", "vendor.backup.Driver", True),
+        ("cinder.conf", "DEFAULT", "scheduler_default_filters", "CapacityFilter,GoneFilter", "CapacityFilter"),
+        ("nova.conf", "filter_scheduler", "enabled_filters", "RamFilter, ComputeFilter", "ComputeFilter"),
+        ("nova.conf", "filter_scheduler", "weight_classes", "nova.scheduler.weights.all_weighers", True),
+        ("nova.conf", "quota", "driver", "nova.quota.DbQuotaDriver", True),
+        ("nova/nova-compute.conf", "DEFAULT", "compute_driver", "xenapi.XenAPIDriver", None),
+        ("nova/nova-compute.conf", "DEFAULT", "compute_driver", "libvirt.LibvirtDriver", True),
+        ("keystone.conf", "token", "provider", "uuid", None),
+        ("keystone.conf", "assignment", "driver", "ldap", None),
+        ("neutron/l3_agent.ini", "agent", "extensions", "fip_qos,fwaas_v2", "fip_qos"),
+        ("neutron.conf", "quotas", "quota_driver", "neutron.db.quota_db.DbQuotaDriver", None),
+    ],
+)
+def test_only_names_that_can_be_loaded_are_carried_over(site, file, section, key, value, kept):
+    result = site(config={file: f"[{section}]\n{key} = {value}\n"})
+    carried = [each["config"][section][key] for each in result.services.values() if "config" in each]
+    assert carried == {None: [], True: [value]}.get(kept, [kept])
+    assert (f"{key}: this release cannot load" in result.dropped) is (kept is not True)
+
+
+@pytest.mark.parametrize("variable", ["kolla_external_vip_interface", "tunnel_interface"])
+def test_an_interface_with_two_uses_is_named(site, variable):
+    assert f"neutron_external_interface and {variable} both name eth1" in site(f"{variable}: eth1\n").notes
+
+
+def test_what_is_lost_does_not_read_as_unused(site):
+    config = {"glance/ceph.client.glance.keyring": "", "neutron.conf": "[DEFAULT]\nservice_plugins = router,vpnaas\n"}
+    result = site(CEPH + "enable_gnocchi: yes\nenable_neutron_sriov: yes\n", config)
+    assert "ceph.client.glance.keyring" in result.notes
+    assert "keyring" not in result.dropped
+    assert "set up `services.ceilometer` yourself for: enable_gnocchi" in result.dropped
+    assert "lacks; find out who uses them: enable_neutron_sriov" in result.dropped
+    assert "lacks vpnaas;" in result.dropped

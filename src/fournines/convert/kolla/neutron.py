@@ -15,6 +15,13 @@ from fournines.model.spec.placeholders import FILL_IN
 from fournines.model.spec.provider_networks import is_physical_name
 
 _INTERFACE = "neutron_external_interface"
+_ADDRESSED = (
+    *("api_interface", "kolla_external_vip_interface", "migration_interface", "storage_interface", "tunnel_interface"),
+)
+_DEPLOYED = {
+    *("router", "ovn-router", "segments", "qos", "trunk", "port_forwarding", "openvswitch", "l2population", "ovn"),
+    *("port_security", "dns"),
+}
 _DEFAULT_MTU = 1500
 
 
@@ -40,6 +47,8 @@ def convert(draft: Draft, variables: Variables, names: Mapping[str, str], settin
             if device != common:
                 draft.put(("hosts", host, "devices", name), device, _INTERFACE)
     _mtus(draft, settings, physical)
+    _shared_interfaces(draft, variables, having(draft, names, usual))
+    _plugins(draft, settings)
     first = next(iter(physical.values()))
     draft.section("provider_networks")["public"] = {"physical": first, "cidr": FILL_IN, "gateway": FILL_IN}
     draft.to_fill.append("provider_networks: they are in Neutron's database; see `openstack network list --long`")
@@ -47,6 +56,28 @@ def convert(draft: Draft, variables: Variables, names: Mapping[str, str], settin
 
 def _devices(variables: Variables, host: str) -> list[str]:
     return split(variables.on(host, _INTERFACE))
+
+
+def _shared_interfaces(draft: Draft, variables: Variables, hosts: Mapping[str, str]) -> None:
+    """An interface that becomes a port of Open vSwitch can no longer serve the host's own addresses."""
+    for variable in _ADDRESSED:
+        shared = {
+            device for host in hosts for device in _devices(variables, host) if device == variables.on(host, variable)
+        }
+        if shared:
+            draft.to_fill.append(
+                f"{_INTERFACE} and {variable} both name {', '.join(sorted(shared))}, but a port of Open vSwitch "
+                "cannot have an address: give one of them a VLAN or an interface of its own"
+            )
+
+
+def _plugins(draft: Draft, settings: list[Setting]) -> None:
+    """Names what customers lose. `options` lists these settings themselves."""
+    for each in settings:
+        if each.service == "neutron" and each.key in ("service_plugins", "mechanism_drivers", "extension_drivers"):
+            lost = [name for name in split(str(each.value)) if name not in _DEPLOYED]
+            if lost:
+                draft.dropped.append(f"{each.origin}: the new cloud lacks {', '.join(lost)}; find out who uses them")
 
 
 def _names(draft: Draft, given: list[str], number: int) -> dict[str, str]:

@@ -60,18 +60,24 @@ def read(draft: Draft, variables: Variables, names: Mapping[str, str]) -> list[S
     patterns = {file: _pattern(file, names) for file in (path.relative_to(folder) for path in files_below(folder))}
     found: list[Setting] = []
     unknown: list[str] = []
+    keyrings: list[str] = []
     for file, pattern in sorted(patterns.items(), key=lambda each: ranks.get(each[1], 0)):
         try:
             if pattern in clusters:
                 ceph.read_conf(draft, file, _text(folder, file))
             elif pattern in _FILES:
                 found += _options(draft, variables, names, folder, file)
+            elif file.suffix == ".keyring" and clusters:
+                keyrings.append(str(file))
             elif not _other(draft, variables, folder, file):
                 unknown.append(str(file))
         except SpecError as error:
             draft.dropped.append(error.message.replace(f"{folder}/", ""))
+    if keyrings:
+        what = "each key_file holds only the `key` of that user's keyring"
+        draft.to_fill.append(f"services.ceph.users: {what}: {', '.join(keyrings)}")
     if unknown:
-        why = "that kolla-ansible does not read there, or that have no counterpart"
+        why = "that were not converted; if the old cloud uses one, set what it says yourself"
         draft.dropped.append(f"files in {folder.name}/ {why}: {', '.join(unknown)}")
     # oslo.config prefers an option's current name, wherever the deprecated one stands.
     return sorted(found, key=lambda each: not each.renamed)

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from fournines.convert.draft import Draft
+from fournines.convert.kolla import loadable
 from fournines.convert.kolla.files import Ini
 from fournines.convert.kolla.variables import Variables
 from fournines.model.spec.placeholders import FILL_IN
@@ -52,8 +53,16 @@ def read(
             if value is None:
                 why = "a template that needs Ansible or differs between hosts, several lines, or a $reference"
                 draft.dropped.append(f"{origin}: {why}")
-            else:
-                yield Setting(origin, service, None, name[0], name[1], value, name != [section, key])
+                continue
+            if not isinstance(value, dict):
+                texts = [value] if isinstance(value, str) else value
+                # With filters of its own, a site can enable any name.
+                if not (key == "enabled_filters" and "available_filters" in options):
+                    texts = loadable.without_missing(draft, origin, service, name[0], name[1], texts)
+                if not texts:
+                    continue
+                value = texts if len(texts) > 1 else texts[0]
+            yield Setting(origin, service, None, name[0], name[1], value, name != [section, key])
 
 
 def take(draft: Draft, settings: list[Setting], service: str, section: str, key: str) -> Setting | None:

@@ -24,6 +24,7 @@ _DEPLOYMENT = re.compile(
 )
 _BY_HAND = {
     r"(enable_)?prometheus(_.*)?": "services.monitoring",
+    r"(enable_)?gnocchi.*": "services.ceilometer",
     r"enable_central_logging|syslog_.*": "services.logs",
     r"enable_mariabackup|mariadb_backup_.*": "services.backup",
     r"(enable_)?ceph_rgw.*|enable_swift": "services.radosgw",
@@ -64,4 +65,8 @@ def _reason(draft: Draft, variables: Variables, name: str, definition: Definitio
         return f"set up `{key}` yourself for"
     if feature != name and feature in OTHER_PROJECTS:
         return "OpenStack projects that nines does not deploy"
-    return "settings of Ansible and the containers" if _DEPLOYMENT.match(name) else "other variables"
+    if _DEPLOYMENT.match(name):
+        return "settings of Ansible and the containers"
+    if feature != name:
+        return "features that the new cloud lacks; find out who uses them"
+    return "variables that were not converted; set what the new cloud needs of them under `config`"

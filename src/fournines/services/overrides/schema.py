@@ -54,5 +54,5 @@ class Type(NamedTuple):
 
 @cache
 def load(name: str) -> dict[str, Any]:
-    """`oslo`, `policy`, `ceph` or `horizon`."""
+    """`oslo`, `policy`, `ceph`, `horizon` or `code`."""
     return json.loads((Path(__file__).parent / "schemas" / f"{name}.json").read_text(encoding="utf-8"))
