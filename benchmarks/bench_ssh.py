@@ -75,6 +75,9 @@ def nines(rack: Rack, count: int, services: int) -> list[str]:
     }
     file = rack.state.folder / "bench.yaml"
     file.write_text(json.dumps(spec, indent=1))
+    subprocess.run(
+        [sys.executable, "-m", "fournines.cli", "trust", "--yes", "-c", file], check=True, capture_output=True
+    )
     return [sys.executable, __file__, "--converge", str(file), "--services", str(services)]
 
 
@@ -93,7 +96,8 @@ def ansible(rack: Rack, count: int, services: int) -> list[str]:
         f"[defaults]\nhome = {folder}/ansible\nforks = 20\ntimeout = 60\ninterpreter_python = /usr/bin/python3\n"
         f"remote_user = {USER}\nremote_tmp = /tmp/ansible\nprivate_key_file = {rack.ssh_key}\n"
         f"[ssh_connection]\npipelining = true\ncontrol_path_dir = {folder}/ansible\n"
-        f"ssh_args = -o ControlMaster=auto -o ControlPersist=600 -o UserKnownHostsFile={folder}/ssh/known_hosts\n"
+        f"ssh_args = -o ControlMaster=auto -o ControlPersist=600 -o UserKnownHostsFile={folder}/known_hosts"
+        " -o StrictHostKeyChecking=accept-new\n"
     )
     inventory = "".join(f"{SUBNET[host.number]}," for host in rack.hosts[:count])
     environment = ("env", "LC_ALL=C.UTF-8", f"ANSIBLE_CONFIG={folder}/ansible.cfg")

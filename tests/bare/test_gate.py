@@ -19,6 +19,8 @@ from running_lab import NINES, error_codes, status_lines, wait_until
 from shared_install import shared_install
 
 from fournines.clients.demo.ask import ask
+from fournines.errors import HostError
+from fournines.state.host_keys import HostKeys
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 
@@ -80,6 +82,29 @@ def run_drill(site, *args):
     return report
 
 
+def test_no_command_reaches_a_host_before_its_key_is_confirmed(site):
+    keys = HostKeys(site.state.folder)
+    keys.forget()
+    assert error_codes(site.nines("plan", exits=(1,)).stderr) == {"HOST-KEY-UNCONFIRMED"}
+    assert site.fleet["c1"].offered_key().verdict == "unknown"
+    # An earlier release accepted c1's key. c2 has another one than it accepted.
+    public = {name: (RACK.machine(name).folder / "upper/etc/ssh/ssh_host_ed25519_key.pub") for name in HOSTS}
+    real = {name: " ".join(file.read_text().split()[:2]) for name, file in public.items()}
+    addresses = [site.cloud.host(name).management for name in ("c1", "c2")]
+    keys.accepted_file.parent.mkdir(exist_ok=True)
+    keys.accepted_file.write_text("".join(f"{address} {real['c1']}\n" for address in addresses))
+    assert site.fleet["c1"].offered_key().verdict == "known"
+    assert list(site.json("trust", "--yes", exits=(1,))["left"]) == ["c2"]
+    with pytest.raises(HostError) as caught:
+        site.on("c2", "true")
+    assert caught.value.code == "AGENT-HOST-KEY"
+    site.nines("trust", "c2", "--yes")
+    assert keys.pinned() == real
+    keys.confirm({"g1": real["g2"]})
+    assert site.fleet["g1"].offered_key().verdict == "changed"
+    site.nines("trust", "g1", "--yes")
+
+
 def test_plan_reports_all_problems_and_installs_nothing(site, tmp_path):
     before = packages(site, "c1")
     assert len(before) < 150
@@ -91,6 +116,7 @@ def test_plan_reports_all_problems_and_installs_nothing(site, tmp_path):
         ("allow_emulation: true", "allow_emulation: false"),
         ("  g[1-2]:", "  x[1-2]:"),
     )
+    site.trust(file)
     output = site.nines("plan", file=file, exits=(5,)).stderr
     for cause in ("/dev/vdz", "401", "KVM", "hostnamectl hostname x1"):
         assert cause in output

@@ -101,6 +101,7 @@ def site(lab_state, request):
         found = RunningLab(write_cloud_file(RACK.state.folder / "community.yaml"))
         cloud = found.cloud
         RACK.install(cloud.networks, cloud.physical_networks.values(), cloud.provider_networks.values())
+        found.trust()
         yield found
     finally:
         if not keep:

@@ -14,6 +14,7 @@ from running_lab import NUMBER, RunningLab
 from fournines.deploy import shared_state
 from fournines.deploy.lock import cloud_lock
 from fournines.hosts.lab import ssh_key
+from fournines.state.host_keys import HostKeys
 
 pytestmark = [
     pytest.mark.lab,
@@ -32,12 +33,14 @@ def by_ssh(lab: RunningLab, tmp_path: Path) -> Path:
         f"    bmc: {{address: 10.{NUMBER}.0.1, port: '700[1-3]', system: '/redfish/v1/Systems/c[1-3]', "
         f"username: nines, password_file: {password}}}\n"
     )
-    return lab.edited_file(
+    file = lab.edited_file(
         tmp_path,
         ("provider: {kind: lab}\n", f"provider: {{kind: ssh, user: root, key: {ssh_key(lab.state)}}}\n"),
         *((f"{it.name}: {{}}", f"{it.name}: {{device: /srv/disks/{it.name}}}") for it in lab.cloud.host("s1").disks),
         ("    roles: [control]\n", "    roles: [control]\n" + bmc),
     )
+    lab.trust(file)
+    return file
 
 
 @pytest.mark.timeout(3900)
@@ -55,6 +58,7 @@ def test_a_change_rolls_through_hosts_driven_by_ssh(lab: RunningLab, by_ssh: Pat
 
 def test_a_second_operator_is_locked_out_and_gets_the_newer_vault(lab: RunningLab, by_ssh: Path, tmp_path, monkeypatch):
     site, vault = RunningLab(by_ssh), lab.state.vault_folder
+    HostKeys(lab.state.folder).share()
     for name in ("ann", "bob"):
         shutil.copytree(vault, tmp_path / name / "test/vault")
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "ann"))

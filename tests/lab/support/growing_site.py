@@ -65,6 +65,7 @@ def declare(site, names):
 """
         text += "".join(f"    disks: {{a: {{device: {disk}}}}}\n" for disk in host.disks)
     site.file.write_text(text)
+    site.trust()
 
 
 @contextmanager

@@ -14,7 +14,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from aiohttp import web
+from running_lab import wait_until
 
+from fournines.cli.trust import offered_keys, pin
 from fournines.deploy import causes, stages
 from fournines.deploy.apply import apply
 from fournines.events import silent
@@ -212,6 +214,8 @@ def booted(folder):
                 guest.image = base
                 guest.new_disk()
                 guest.start()
+            wait_until(lambda: all(offered_keys(pair.fleet, pair.guests).values()), "the guests' keys", 900, 5)
+            pin(pair.state, offered_keys(pair.fleet, pair.guests), yes=True)
             yield pair
     finally:
         for guest in pair.guests.values():

@@ -117,6 +117,10 @@ class RunningLab:
         assert done.returncode in exits, f"nines {' '.join(args)}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done
 
+    def trust(self, file: Path | None = None) -> None:
+        """Pin the SSH keys of the new hosts that are on."""
+        self.nines("trust", "--yes", file=file, exits=(0, 1))
+
     def purge(self) -> None:
         """Take the lab down and delete its state, so that no test inherits a rotated vault or a population."""
         self.nines("down", "--yes")

@@ -92,6 +92,7 @@ def install(file, cpu):
         vm.install(files | {f"/etc/systemd/system/{masked}.service": ""})
         vm.start()
         site.vms[vm.name] = vm
+    wait_until(lambda: site.nines("trust", "--yes", exits=(0, 1)).returncode == 0, "the hosts' keys", 900, 10)
     for name in site.vms:
         site.eventually(name, FOR_EMULATION)
     return site
