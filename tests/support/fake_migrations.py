@@ -155,7 +155,12 @@ class FakeNova:
         if refused or (force and int(version.rpartition(".")[2]) > 67):
             return 400
         to = wanted if force else self._schedule(server, wanted)
-        if action == "confirmResize":
+        if action == "unrescue" or (action == "confirmResize" and server.power == 1):
+            server.status = "ACTIVE"
+        elif action == "os-stop":
+            server.status = "SHUTOFF"
+            server.power = 4
+        elif action == "confirmResize":
             server.status = "SHUTOFF"
             next(each for each in self.records[::-1] if each["instance_uuid"] == server.id)["status"] = "confirmed"
         elif not to:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import time
 from collections.abc import Callable, Generator
@@ -43,6 +44,14 @@ def ending_maintenance(lab: RunningLab, host: str) -> Generator[None]:
         lab.nines("maintain", host, "--done")
 
 
+def drain(lab: RunningLab, host: str) -> Any:
+    """It fails exactly if a guest still runs there."""
+    done = lab.nines("maintain", host, "--json", exits=(0, 1), timeout=1200)
+    result = json.loads(done.stdout)
+    assert done.returncode == any("STILL RUNS" in line for line in result["left"])
+    return result
+
+
 def test_a_compute_host_live_migrates_its_guests(lab: RunningLab, populated: Population) -> None:
     demo = lab.json("demo")
     host, address = demo["host"], IPv4Address(demo["address"])
@@ -50,7 +59,7 @@ def test_a_compute_host_live_migrates_its_guests(lab: RunningLab, populated: Pop
     responses = Responses(address)
     with ending_maintenance(lab, host):
         with responses.recording():
-            result = lab.json("maintain", host, timeout=1200)
+            result = drain(lab, host)
         assert result["duties"] == ["compute"]
         assert responses.longest_gap < LIVE_MIGRATION_S
         assert_only_immovable_guests_stay(populated, host, result["left"])
@@ -66,7 +75,7 @@ def test_a_compute_host_live_migrates_its_guests(lab: RunningLab, populated: Pop
         refusal = lab.nines("maintain", again["host"], exits=(1,)).stderr
         assert error_codes(refusal) == {"MAINTAIN-IN-PROGRESS"}, refusal
         # Idempotent, as needed after a killed run.
-        assert lab.json("maintain", host)["in_maintenance"] is True
+        assert drain(lab, host)["in_maintenance"] is True
     assert lab.json("status", exits=(0, 1))["maintenance"] == {}
     assert lab.json("maintain", host, "--done")["duties"] == []
     lab.assert_audit_ok()
@@ -75,7 +84,7 @@ def test_a_compute_host_live_migrates_its_guests(lab: RunningLab, populated: Pop
 def test_the_other_compute_host_moves_all_guests_that_can_move(lab: RunningLab, populated: Population) -> None:
     host = lab.json("demo")["host"]
     with ending_maintenance(lab, host):
-        assert_only_immovable_guests_stay(populated, host, lab.json("maintain", host, timeout=1200)["left"])
+        assert_only_immovable_guests_stay(populated, host, drain(lab, host)["left"])
     lab.assert_audit_ok()
 
 

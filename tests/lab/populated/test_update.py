@@ -90,15 +90,16 @@ def test_the_update_stops_at_a_host_whose_package_fails(lab):
     lab.assert_audit_ok()
 
 
-def test_a_host_whose_guest_cannot_move_is_skipped_and_blocks_no_other(lab, populated, sdk):
+def test_a_host_whose_guest_cannot_move_gets_its_packages_without_a_reboot_and_blocks_no_other(lab, populated, sdk):
     populated.build()
     host, boots = guests(populated)["rescued"]["host"], boot_ids(lab)
     offer(lab, {host: LIBRARY, "n1": UNUSED})
-    result = lab.json("update", host, "n1", timeout=1800)
-    assert [each["host"] for each in result["updated"]] == ["n1"]
+    result = lab.json("update", host, "n1", exits=(1,), timeout=1800)
+    assert [(each["host"], each["rebooted"]) for each in result["updated"]] == [("n1", False), (host, False)]
     assert list(result["skipped"]) == [host]
     assert any(populated.id("guest/rescued") in reason for reason in result["skipped"][host])
     assert boot_ids(lab) == boots
     assert {each.status for each in sdk.compute.services(binary="nova-compute")} == {"enabled"}
-    assert list(lab.json("update", host, "n1", "--dry-run")["pending"]) == [host]
+    pending = lab.json("update", host, "n1", "--dry-run")["pending"]
+    assert {name: (each["packages"], each["reboot"]) for name, each in pending.items()} == {host: ([], True)}
     lab.assert_audit_ok()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import json
 from typing import Any
@@ -11,7 +12,9 @@ from cli_result import Nines
 from rich.console import Console
 
 from fournines.ops import status_table
-from fournines.ops.maintain import lines
+from fournines.ops.maintain import StillRunning, lines
+from fournines.ops.maintain.run import Done
+from fournines.ops.update.run import Result
 
 
 def test_an_unknown_host_suggests_a_similar_one(nines: Nines) -> None:
@@ -44,6 +47,27 @@ def test_an_unreadable_maintenance_state_is_reported_as_unknown(nines: Nines) ->
     assert found["maintenance"] == {}
     assert {"control", "storage"} <= set(found["unknown"])
     assert f"unknown for: {', '.join(found['unknown'])}\n" in nines("maintain").out
+
+
+@pytest.fixture
+def unlocked(monkeypatch):
+    monkeypatch.setattr("fournines.deploy.lock.cloud_lock", lambda *_: contextlib.nullcontext())
+
+
+@pytest.mark.usefixtures("unlocked")
+@pytest.mark.parametrize(("left", "codes"), [(StillRunning("a runs"), ["MAINTAIN-GUESTS-REMAIN"]), ("a is off", [])])
+def test_a_drain_fails_while_a_guest_runs_there(nines, monkeypatch, left, codes):
+    monkeypatch.setattr("fournines.ops.maintain.run.enter", lambda *_: Done("g1", ("compute",), (left,), 1.0))
+    result = nines("maintain", "g1", "--json")
+    assert (result.code, result.codes, json.loads(result.out)["left"]) == (len(codes), codes, [left])
+
+
+@pytest.mark.usefixtures("unlocked")
+def test_an_update_fails_while_a_host_needs_its_reboot(nines, monkeypatch):
+    monkeypatch.setattr("fournines.ops.update.run.update", lambda *_: Result(skipped={"g1": ["a GPU"]}))
+    result = nines("update", "--json")
+    assert (result.code, result.codes) == (1, ["UPDATE-REBOOT-POSTPONED"])
+    assert json.loads(result.out)["skipped"] == {"g1": ["a GPU"]}
 
 
 @pytest.mark.parametrize("width", [80, 120])

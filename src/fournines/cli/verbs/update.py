@@ -51,18 +51,28 @@ def update(
             help="Restart this sole controller or network host, with the outage that --dry-run states. Repeatable.",
         ),
     ] = None,
+    evict: Annotated[
+        bool,
+        typer.Option(
+            "--evict", help="Before a reboot: confirm resizes, end rescues, and shut down the guests that cannot move."
+        ),
+    ] = False,
 ) -> None:
     """Install Debian's updates on all hosts, draining each first.
 
     Each host is drained, updated, restarted or rebooted as needed, and returned to service. Probes watch the APIs
     meanwhile. Stops (exit 1) after the first host that leaves the cloud worse than before. Idempotent, also after an
     interrupted run.
+
+    A host whose guests cannot all leave gets its packages, but no reboot. If it needs one, the exit status is 1.
     """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
+    from fournines.errors import NinesError
+    from fournines.model.names import some
     from fournines.ops.maintain.site import Site
     from fournines.ops.update import run
 
@@ -77,12 +87,19 @@ def update(
         notes = [textwrap.fill(f"Outage if {name} restarts: {text}", 80) for name, text in outages.items()]
         typer.echo(json.dumps({"cloud": resolved.name, **data}) if as_json else "\n".join([listing(found), *notes]))
         return
-    limits = run.Limits(batch, tolerate, accept or (), [find_host(fleet, name).name for name in allow_outage or ()])
+    outage = [find_host(fleet, name).name for name in allow_outage or ()]
+    limits = run.Limits(batch, tolerate, accept or (), outage, evict)
     with cloud_lock(resolved, state, fleet, "update"), watch(f"update {resolved.name}") as observer:
         site = Site(resolved, fleet, state.vault(), observer).without(without)
         converge = partial(build, resolved, state, fleet, observer, always_verify=True, without=without or ())
         result = run.update(site, state, names, limits, converge)
     typer.echo(json.dumps({"cloud": resolved.name, **asdict(result)}) if as_json else summary(result))
+    if result.skipped:
+        raise NinesError(
+            f"{some([*result.skipped])}: the packages are installed, but guests that cannot leave hold up the reboot",
+            "ask their owners and run it again, or add --evict",
+            code="UPDATE-REBOOT-POSTPONED",
+        )
 
 
 def packages(found: Mapping[str, Sequence[Update]]) -> list[str]:
@@ -118,6 +135,6 @@ def summary(result: Result) -> str:
 
     lines = [*map(line, result.updated)]
     for host, reasons in result.skipped.items():
-        lines.append(f"{host}: NOT updated: it needs a reboot, and these guests cannot leave it")
+        lines.append(f"{host}: NOT rebooted: these guests cannot leave it")
         lines += [textwrap.fill(each, 80, initial_indent="  ", subsequent_indent="    ") for each in reasons]
     return "\n".join([*lines, guard.summary(result.requests)]) if lines else "Nothing to update."

@@ -31,6 +31,12 @@ REASON: Final = MAINTAINED
 Views = Mapping[str, HostView]
 
 
+class StillRunning(str):
+    """A note about a guest that a shutdown of the host would kill."""
+
+    __slots__ = ()
+
+
 class Duty(ABC):
     """One kind of work that a host does. Instances are stateless."""
 

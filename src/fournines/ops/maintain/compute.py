@@ -12,7 +12,7 @@ from typing import Any
 from fournines.errors import HostError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
-from fournines.ops.maintain import REASON, Duty, Views
+from fournines.ops.maintain import REASON, Duty, StillRunning, Views
 from fournines.ops.maintain._cold_migration import migrate_stopped
 from fournines.ops.maintain._guests import Guest
 from fournines.ops.maintain._live_migration import LiveMigration
@@ -23,6 +23,10 @@ from fournines.services.openstack.common import database
 
 SERVICE = "nova-compute"
 _DOMAINS = Command(argv=("virsh", "-q", "list", "--uuid"), timeout=60)
+
+
+class UnmovedError(NinesError):
+    """Live migrations have failed, but their guests run on unharmed."""
 
 
 class Compute(Duty):
@@ -59,11 +63,11 @@ class Compute(Duty):
             live.run()
         guests = nova.guests()
         if failed := [f"{each.text}: {live.reasons[each.id]}" for each in guests if each.id in live.failed]:
-            raise NinesError(
-                f"live migration from {host} failed: {'; '.join(failed)}",
-                "see openstack server event list ID, and check the capacity of the other hosts",
-                code="MAINTAIN-MIGRATION-FAILED",
-            )
+            message = f"live migration from {host} failed: {'; '.join(failed)}"
+            remedy = "see openstack server event list ID, and check the capacity of the other hosts"
+            if any(each.status == "ERROR" for each in guests if each.id in live.failed):
+                raise NinesError(message, remedy, code="MAINTAIN-MIGRATION-FAILED")
+            raise UnmovedError(message, remedy, code="MAINTAIN-MIGRATION-FAILED")
         if site.cloud.cells:
             _require_listed(site, host, {each.id for each in guests})
         _mark(nova, GUESTS_REMAIN if guests else REASON)
@@ -127,12 +131,15 @@ def _remaining(nova: Nova, guests: Sequence[Guest], live: Mapping[str, str], col
         running = {each.id for each in guests if each.running}
         lines.append(f"libvirt did not list its guests, so only Nova's records say which run: {error.message}")
     own = {each.id for each in guests}
-    lines += [f"{each} STILL RUNS on the host: Nova does not list it there" for each in sorted(running - own)]
+    for stray in sorted(running - own):
+        lines.append(StillRunning(f"{stray} STILL RUNS on the host: Nova does not list it there"))
     for guest in sorted(guests, key=lambda each: each.id not in running):
         first, second = (live, cold) if guest.running else (cold, live)
         why = first.get(guest.id) or second.get(guest.id) or "it arrived or changed during the drain; run it again"
-        state = "STILL RUNS on the host" if guest.id in running else "stays on the host, not running"
-        lines.append(f"{guest.text} {state}: {why}")
+        if guest.id in running:
+            lines.append(StillRunning(f"{guest.text} STILL RUNS on the host: {why}"))
+        else:
+            lines.append(f"{guest.text} stays on the host, not running: {why}")
     for name in sorted(cold.keys() - own):
         if (server := nova.server(name)) and server["status"] == "ERROR":
             lines.append(f"{Guest.parse(server).text} is on {server[HOST]}: {cold[name]}")
@@ -151,7 +158,7 @@ def _unconfirmed(nova: Nova, query: str = "") -> list[str]:
 
 
 def _require_listed(site: Site, host: str, listed: Collection[str]) -> None:
-    """With several cells, Nova's lists silently omit one that fails to answer."""
+    """With several cells, an override can make Nova's lists omit one that fails to answer."""
     query = (
         f"SET wsrep_sync_wait = 1; SELECT uuid FROM nova.instances WHERE host = '{host}' AND NOT deleted"
         " AND vm_state IN ('active', 'paused')"

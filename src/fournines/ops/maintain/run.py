@@ -8,14 +8,15 @@ Every step is idempotent: a failed or killed run can be repeated, or undone by t
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
-from fournines.ops.maintain import Duty, Views, duties, in_maintenance, unknown
+from fournines.ops.maintain import Duty, StillRunning, Views, compute, duties, evict, in_maintenance, unknown
 from fournines.ops.maintain.plan import refusal
 from fournines.ops.maintain.site import ANSWER_S, Site
 
@@ -30,6 +31,11 @@ class Done:
     left: tuple[str, ...]
     """Notes for the operator about anything that remains on the host."""
     seconds: float
+
+    @property
+    def running(self) -> list[str]:
+        """The notes about guests that still run there."""
+        return [each for each in self.left if isinstance(each, StillRunning)]
 
 
 def require_drainable(
@@ -68,6 +74,18 @@ def enter(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = 
             raise
         site.observer(Event("done", duty.name, "drained", host=host, seconds=time.monotonic() - begun))
     return Done(host, tuple(duty.name for duty in own), tuple(left), time.monotonic() - began)
+
+
+def enter_evicting(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = False) -> Done:
+    """As `enter`. While guests still run there, it releases and then stops them, and drains again."""
+    began = time.monotonic()
+    for step in (evict.release, evict.stop):
+        with contextlib.suppress(compute.UnmovedError):
+            done = enter(site, host, batch, outage=outage)
+            if not done.running:
+                return replace(done, seconds=time.monotonic() - began)
+        step(site, host)
+    return replace(enter(site, host, batch, outage=outage), seconds=time.monotonic() - began)
 
 
 def leave(site: Site, host: str) -> Done:

@@ -49,12 +49,16 @@ def restart_groups(stages: Sequence[Stage], host: str, units: Collection[str]) -
 
     The units that `apply` may restart are known to be safe.
     """
+    groups = _safe_groups(stages, host, units)
+    return groups if {name for group in groups for name in group} >= {*units} - {_GUESTS} else None
+
+
+def _safe_groups(stages: Sequence[Stage], host: str, units: Collection[str]) -> list[list[str]]:
     groups = [sorted(_ANY_TIME.intersection(units))]
     for part in (part for stage in stages for part in stage.parts if part.host == host):
         declared = (each.name for each in part.resources if isinstance(each, Unit) and each.running)
         groups.append([name for name in declared if name in units and not any(name in group for group in groups)])
-    known = {name for group in groups for name in group}
-    return [group for group in groups if group] if known >= {*units} - {_GUESTS} else None
+    return [group for group in groups if group]
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,9 +104,12 @@ class HostUpdate:
         self.completed("upgraded")
         self.site.observer(Event("done", STAGE, "installed", self.host, time.monotonic() - began))
 
-    def restart(self, stale: Stale) -> tuple[bool, Sequence[str]]:
+    def restart(self, stale: Stale, *, may_reboot: bool = True) -> tuple[bool, Sequence[str]]:
         """Returns whether the host rebooted, and the units that were restarted instead."""
         groups = None if stale.reboot else restart_groups(self.stages, self.host, stale.units)
+        if groups is None and not may_reboot:
+            ask(self.site.fleet, self.host, "postpone", timeout=120)
+            groups = _safe_groups(self.stages, self.host, stale.units)
         if groups is None:
             self._reboot(stale.boot)
         for group in groups or ():

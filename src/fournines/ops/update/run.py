@@ -1,6 +1,7 @@
 """The update of a cloud: one phase of the rolling runner, over one host or one batch of compute hosts at a time.
 
-A host on which nothing running uses the updated packages is not drained.
+A host on which nothing running uses the updated packages is not drained. One that needs a reboot while guests
+cannot leave it gets its packages and the restarts of its daemons, and only the reboot is postponed.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from fournines.ops.facts import members
 from fournines.ops.guard import require_applied
 from fournines.ops.maintain import compute, in_maintenance
 from fournines.ops.maintain.plan import related, sole_services
-from fournines.ops.maintain.run import enter, leave, require_drainable
+from fournines.ops.maintain.run import enter, enter_evicting, leave, require_drainable
 from fournines.ops.maintain.site import Site
 from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
 from fournines.ops.update.host import STAGE, HostUpdate, Stale
@@ -41,6 +42,8 @@ class Limits:
     """This and `errors`: see `Tolerance`."""
     outage: Collection[str] = ()
     """Hosts whose outage the operator has confirmed."""
+    evict: bool = False
+    """Evict the guests that would postpone a reboot."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +60,7 @@ class Updated:
 class Result:
     updated: Sequence[Updated] = ()
     skipped: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
-    """Host -> the guests that cannot leave it."""
+    """Host that still needs its reboot -> the guests that cannot leave it."""
     requests: Mapping[str, int] = field(default_factory=dict[str, int])
     """The probes' requests by outcome."""
 
@@ -100,7 +103,7 @@ def update(site: Site, state: State, hosts: Sequence[str], limits: Limits, conve
         skipped = runner.run(work.phase())
         converge(runner=runner)
         legacy.unlink(missing_ok=True)
-        return Result(work.updated, skipped, probes.counts())
+        return Result(work.updated, {**skipped, **work.postponed}, probes.counts())
 
 
 def _drained(site: Site, waiting: Mapping[str, Pending]) -> set[str]:
@@ -137,7 +140,10 @@ class _Update:
         self._computes = {*members(site.cloud, compute.SERVICE)}
         self._drained = drained
         self._stale: dict[str, Stale] = {}
-        self._skipped: set[str] = set()
+        self.postponed: dict[str, Sequence[str]] = {}
+        """Host -> the guests that its reboot would kill."""
+        self._left: dict[str, Sequence[str]] = {}
+        self._undrained: set[str] = set()
         self._began: dict[str, float] = {}
         self._results: dict[str, tuple[bool, Sequence[str]]] = {}
         self.updated: list[Updated] = []
@@ -179,7 +185,9 @@ class _Update:
                     f"announce the outage, then run it again with --allow-outage {host}",
                     code="UPDATE-OUTAGE-UNCONFIRMED",
                 )
-            if self._kills_guests(host) and (guests := compute.immovable(self._site, host)):
+            # With nothing to install, a drain that cannot end in the reboot would move guests in vain.
+            only_reboot = not (self._waiting[host].packages or self._waiting[host].phase or self._limits.evict)
+            if only_reboot and self._kills_guests(host) and (guests := compute.immovable(self._site, host)):
                 raise SkipHost(*guests)
         except (NinesError, SkipHost):
             own.forget()
@@ -217,11 +225,18 @@ class _Update:
             for name in others:
                 compute.disable(site, name)
         self._drained.update(others)
-        left = enter(site, host, self._drained & self._computes, outage=outage).left
-        if self._kills_guests(host) and (guests := compute.running_guests(site, host)):
-            self._skipped.add(host)
-            raise SkipHost(*(left or guests))
-        for line in left:
+        drain = enter_evicting if self._limits.evict and self._kills_guests(host) else enter
+        try:
+            done = drain(site, host, self._drained & self._computes, outage=outage)
+        except compute.UnmovedError as error:
+            # One customer's guest must not keep updates from all later hosts. The host's other duties may not be
+            # drained, so its members hand over one by one, and it must not reboot.
+            site.note(STAGE, error.message, host)
+            self._left[host] = (error.message,)
+            self._undrained.add(host)
+            return False
+        self._left[host] = done.running
+        for line in done.left:
             site.note(STAGE, line, host)
         return not outage
 
@@ -232,21 +247,23 @@ class _Update:
         # The marks of an interrupted run may have been unreadable at first, while its host was booting.
         if host in self._drained or not self._fresh(host):
             leave(self._site, host)
-        if host in self._skipped:
-            self._hosts[host].forget()
 
     def _restart(self, host: str) -> None:
         if self._waiting[host].phase == "restarted":
+            if self._waiting[host].reboot and host in self._computes:
+                self.postponed[host] = ("an interrupted run has postponed the reboot",)
             return
         # Only the installation shows for certain what it takes.
         self._stale[host] = stale = self._hosts[host].stale()
         if stale.needs_drain and host not in self._drained:
             message = f"{host} needs a restart that its packages did not announce, and is not drained"
             raise NinesError(message, "run it again, which drains it first", code="ROLLOUT-STOPPED")
-        if self._kills_guests(host) and (guests := compute.running_guests(self._site, host)):
-            message = f"{host} needs a reboot, but guests still run there: {some(guests)}"
-            raise NinesError(message, "stop them, then run it again", code="ROLLOUT-STOPPED")
-        self._results[host] = self._hosts[host].restart(stale)
+        # Asked last: an owner can start a stopped guest at any time.
+        if self._kills_guests(host) and (
+            (guests := compute.running_guests(self._site, host)) or host in self._undrained
+        ):
+            self.postponed[host] = tuple(self._left.get(host) or guests)
+        self._results[host] = self._hosts[host].restart(stale, may_reboot=host not in self.postponed)
 
     def _finish(self, host: str) -> None:
         self._hosts[host].finish()

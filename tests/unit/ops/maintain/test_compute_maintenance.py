@@ -17,7 +17,7 @@ from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.model import Cloud
 from fournines.model.steps import Command
-from fournines.ops.maintain import _cold_migration, _live_migration, compute
+from fournines.ops.maintain import _cold_migration, _live_migration, compute, run
 from fournines.ops.maintain._nova import WITH_TPM
 from fournines.ops.maintain.site import Site
 from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN
@@ -117,6 +117,23 @@ def test_guests_in_every_state_move_unchanged_or_are_listed(at: FakeSite) -> Non
     assert all(why in left[name].partition("STILL RUNS")[2] for name, why in running.items()), left
     assert [(each.status, each.power) for each in at.nova.servers.values()] == before
     assert at.nova.services["g1"]["disabled_reason"] == GUESTS_REMAIN
+
+
+def test_an_eviction_stops_only_the_guests_that_cannot_move_otherwise(at, monkeypatch):
+    monkeypatch.setattr(run, "require_drainable", lambda *_, **__: None)
+    monkeypatch.setattr(run, "_drainable", lambda *_: [compute.Compute()])
+    at.nova.add("rescued", "RESCUE")
+    at.nova.add("resized", "VERIFY_RESIZE")
+    at.nova.add("gpu", specs=GPU)
+    at.nova.add("suspended", "SUSPENDED", 4)
+    assert [line.split()[0] for line in run.enter(at, "g1").running] == ["gpu", "rescued", "resized"]
+    assert run.enter_evicting(at, "g1").running == []
+    assert {name: (each.host, each.status) for name, each in at.nova.servers.items()} == {
+        "rescued": ("g2", "ACTIVE"),
+        "resized": ("g2", "ACTIVE"),
+        "gpu": ("g2", "SHUTOFF"),
+        "suspended": ("g1", "SUSPENDED"),
+    }
 
 
 def test_an_affinity_group_moves_whole(at: FakeSite) -> None:

@@ -63,6 +63,13 @@ def test_a_reboot_settles_what_was_recorded(root):
     assert (updates.stale()["units"], updates.stale()["reboot"]) == (["ceph-osd@1.service"], False)
 
 
+def test_a_postponed_reboot_stays_due_without_a_record(root):
+    (root / "run").mkdir(exist_ok=True)
+    assert not updates.needs_reboot()
+    updates.postpone()
+    assert updates.needs_reboot()
+
+
 @pytest.mark.parametrize(
     ("installed", "needed"),
     [

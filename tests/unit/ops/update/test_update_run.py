@@ -11,6 +11,7 @@ from fournines.errors import NinesError
 from fournines.events import silent
 from fournines.model.resources import Unit
 from fournines.model.steps import HostPart, Stage
+from fournines.ops.maintain.compute import UnmovedError
 from fournines.ops.update import host, pending, run
 from fournines.ops.update.order import Room
 
@@ -25,6 +26,8 @@ class World:
         self.fleet = {each.name: None for each in self.cloud.hosts}
         self.outdated, self.phases, self.marked, self.log = {*self.fleet}, {}, set(), []
         self.reboot, self.immovable, self.running, self.refused = True, {}, {}, set()
+        self.postponed = set()
+        self.failures = {}
         runner, probes = Runner("update", silent), SimpleNamespace(counts=dict)
         for name, fake in {
             "runner_for": lambda *_: runner,
@@ -33,10 +36,12 @@ class World:
             "require_drainable": self.require_drainable,
             "in_maintenance": lambda *_: dict.fromkeys(self.marked),
             "enter": self.enter,
+            "enter_evicting": self.evict,
             "leave": lambda _, name: self.marked.remove(name),
             "rooms": lambda _: {name: Room("", {}, {}) for name in self.fleet},
             "compute": SimpleNamespace(
                 SERVICE="nova-compute",
+                UnmovedError=UnmovedError,
                 disable=lambda _, name: self.marked.add(name),
                 immovable=lambda _, name: self.immovable.get(name),
                 running_guests=lambda _, name: self.running.get(name),
@@ -52,11 +57,14 @@ class World:
     def ask(self, fleet, name, verb, phase="", timeout=0):
         if verb == "prepare":
             self.phases.setdefault(name, "prepared")
+        elif verb == "postpone":
+            self.postponed.add(name)
         elif phase == "done":
             del self.phases[name]
         elif phase:
             self.phases[name] = phase
-        state = {"reboot": self.reboot and name in self.phases, "phase": self.phases.get(name, "")}
+        reboot = (self.reboot and name in self.phases) or name in self.postponed
+        state = {"reboot": reboot, "phase": self.phases.get(name, "")}
         package = {"name": "libc6", "installed": "1-1", "version": "1-2", "security": True}
         if verb == "list":
             return {**state, "suites": {}, "packages": [package] * (name in self.outdated)}
@@ -71,7 +79,13 @@ class World:
         assert self.marked <= {name, *batch}
         self.marked.add(name)
         self.log.append(f"drain {name}{' with an outage' * outage}")
-        return SimpleNamespace(left=())
+        if name in self.failures:
+            raise self.failures[name]
+        return SimpleNamespace(left=(), running=())
+
+    def evict(self, site, name, batch, outage):
+        self.running.pop(name)
+        return self.enter(site, name, batch, outage)
 
     def stages(self):
         parts = (HostPart(host=name, resources=(Unit(name="a.service"),), health=None) for name in self.fleet)
@@ -81,12 +95,13 @@ class World:
         self.outdated.discard(name)
 
     def shut_down(self, name, how):
+        self.postponed.discard(name)
         self.log.append(f"{how} {name}")
 
     def stream(self, stage, name, *_, **__):
         self.log.append(f"restart {name}")
 
-    look = wait = wait_healthy = lambda *_: None
+    look = note = wait = wait_healthy = lambda *_: None
 
 
 @pytest.fixture
@@ -94,13 +109,35 @@ def world(monkeypatch, tmp_path):
     return World(monkeypatch, tmp_path)
 
 
-def test_guests_that_cannot_leave_hold_up_only_their_own_hosts(world):
-    world.immovable, world.running = {"g2": ["a GPU"]}, {"g3": ["its migration failed"]}
+def test_guests_that_cannot_leave_hold_up_only_their_hosts_reboots(world):
+    world.immovable = {"g2": ["a GPU"]}
+    world.running = {"g2": ["a GPU"], "g3": ["just started"]}
     result = world.update("g1", "g2", "g3", "g4", batch=3)
-    assert result.skipped == {"g2": ("a GPU",), "g3": ("its migration failed",)}
-    assert world.log == ["drain g1", "reboot g1", "drain g3", "drain g4", "reboot g4"]
-    assert {"g2", "g3"} <= world.outdated
+    assert result.skipped == {"g2": ("a GPU",), "g3": ("just started",)}
+    restarts = sorted(each for each in world.log if not each.startswith("drain"))
+    assert restarts == ["reboot g1", "reboot g4", "restart g2", "restart g3"]
+    assert not world.outdated & {"g1", "g2", "g3", "g4"}
     assert (world.marked, world.phases) == (set(), {})
+
+
+def test_a_postponed_reboot_is_due_until_the_guest_is_evicted(world):
+    world.immovable = {"g2": ["rescued"]}
+    world.running = {"g2": ["rescued"]}
+    world.update("g2")
+    world.log.clear()
+    assert world.update("g2").skipped == {"g2": ("rescued",)}
+    assert world.log == []
+    assert world.update("g2", evict=True).skipped == {}
+    assert world.log == ["drain g2", "reboot g2"]
+
+
+def test_a_failed_migration_stops_the_update_only_if_it_harmed_a_guest(world):
+    world.failures = {"g1": UnmovedError("no valid host"), "g3": NinesError("in ERROR")}
+    assert world.update("g1", "g2").skipped == {"g1": ("no valid host",)}
+    assert world.log == ["drain g1", "restart g1", "drain g2", "reboot g2"]
+    assert world.marked == set()
+    with pytest.raises(NinesError, match="in ERROR"):
+        world.update("g3", "g4")
 
 
 def test_they_do_not_hold_up_a_restart_of_daemons(world):

@@ -6,6 +6,7 @@ package_updates.py list       refresh the lists; {packages: [{name, installed, v
 package_updates.py prepare    download the updates, record the units that use them, and print `stale`
 package_updates.py stale      {units: those that need a restart, reboot, boot, phase}
 package_updates.py phase P    record how far the update has come; `done` removes the record
+package_updates.py postpone   record that a reboot is due, until the next boot
 package_updates.py clean      remove old kernels and downloaded packages; {removed: packages}
 package_updates.py release list|pending|download NAME/SUITE...
                               the `packages` that installing these would change, after refreshing the lists (list) or
@@ -39,6 +40,8 @@ _INSTALL = re.compile(r"^Inst (\S+) (?:\[(\S+)\] )?\((\S+) (.*)\)", re.M)
 _INTERPRETED = {"/usr/lib/python3": "python3", "/usr/lib/erlang/": "beam.smp", "/usr/lib/rabbitmq/": "beam.smp"}
 """Files that no process maps: their folder -> part of the name of their interpreter's file."""
 _BOOT_PACKAGES = re.compile(r"linux-image-|firmware-|.*-microcode$")
+_POSTPONED = "/run/fournines-reboot-required"
+"""Not Debian's file, at which unattended-upgrades or another tool of the site might reboot."""
 _DELETED = " (deleted)"
 
 
@@ -123,7 +126,11 @@ def needs_reboot() -> bool:
     kernels = [name for name in installed_kernels() if flavor(name) == flavor(running)]
     # A container does not run any of its own kernels.
     newer = running in kernels and max(kernels, key=kernel_version) != running
-    return newer or os.path.exists(f"{ROOT}/run/reboot-required")
+    return newer or any(os.path.exists(f"{ROOT}{path}") for path in ("/run/reboot-required", _POSTPONED))
+
+
+def postpone() -> None:
+    Path(f"{ROOT}{_POSTPONED}").touch()
 
 
 def boot() -> str:
@@ -250,5 +257,5 @@ def brief(timeout: str = "10") -> "dict[str, Any]":
 
 if __name__ == "__main__":
     verbs: "dict[str, Any]" = {"brief": brief, "list": listing, "prepare": prepare, "stale": stale, "phase": set_phase}
-    verbs |= {"release": release, "clean": clean}
+    verbs |= {"release": release, "clean": clean, "postpone": postpone}
     print(json.dumps(verbs[sys.argv[1]](*sys.argv[2:])))
