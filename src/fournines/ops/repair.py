@@ -11,6 +11,7 @@ from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.ops.facts import members
 from fournines.ops.maintain.site import Site
+from fournines.ops.orphans import orphans
 from fournines.services.recovery.findings import Finding, Scan
 from fournines.services.recovery.service import Recovery, repair_command
 
@@ -26,6 +27,15 @@ def scan(site: Site, repair: Collection[Finding] = ()) -> Scan:
     found = Scan.model_validate_json(output.result())
     site.observer(Event("done", stage, seconds=time.monotonic() - began))
     return found
+
+
+def with_orphans(site: Site, found: Scan) -> Scan:
+    """Adds the resources of deleted projects. Raises NinesError."""
+    began = time.monotonic()
+    site.observer(Event("start", "projects", "looking for resources of deleted projects"))
+    more = orphans(site, _coordinator(site))
+    site.observer(Event("done", "projects", seconds=time.monotonic() - began))
+    return Scan(findings=(*found.findings, *more.findings), unreadable=found.unreadable | more.unreadable)
 
 
 def select(found: Scan, ids: Collection[str]) -> list[Finding]:

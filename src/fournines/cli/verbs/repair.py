@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import json
 import sys
+import time
 from typing import Annotated
 
 import typer
@@ -23,7 +24,7 @@ def repair(
     """List and repair stuck operations and leaked resources.
 
     Shows each repair, and asks for confirmation. A resource that changes meanwhile is left alone. Leaked RBD images go
-    to Ceph's trash.
+    to Ceph's trash. The resources of deleted projects are only listed, each with the command that deletes it.
 
     Exit 0: nothing is left. 1: something is left, or could not be checked.
     """
@@ -31,15 +32,17 @@ def repair(
     from fournines.cli.progress import watch
     from fournines.errors import NinesError
     from fournines.ops.maintain.site import Site
-    from fournines.ops.repair import scan, select
+    from fournines.ops.repair import scan, select, with_orphans
+    from fournines.services.recovery.findings import ORPHANED
 
     resolved, state, fleet = connect(cloud)
     with watch(f"scan {resolved.name}") as observer:
-        found = scan(Site(resolved, fleet, state.vault(), observer))
+        site = Site(resolved, fleet, state.vault(), observer)
+        found = with_orphans(site, scan(site))
     left = select(found, ids or ())
     for each in left:
-        project = f"\n  project {each.project}" if each.project else ""
-        typer.echo(f"{each.title}{project}\n  {each.advice}", err=as_json)
+        typer.echo(f"{each.title}\n  {each.details(time.time())}\n  {each.advice}", err=as_json)
+    unreadable = found.unreadable
     chosen = [each for each in left if each.repairable and not dry_run]
     if chosen:
         # sys.stdin is None if it is closed.
@@ -47,18 +50,20 @@ def repair(
             raise NinesError("not confirmed: nothing was changed", "pass --yes", code="REPAIR-NOT-CONFIRMED")
         with watch(f"repair {resolved.name}") as observer:
             found = scan(Site(resolved, fleet, state.vault(), observer), chosen)
-        left = [each for each in found.findings if not ids or each.id in ids]
-        for each in left:
+        remaining = [each for each in found.findings if not ids or each.id in ids]
+        for each in remaining:
             typer.echo(f"{each.title}\n  {each.advice}", err=as_json)
+        left = [*remaining, *(each for each in left if each.state == ORPHANED)]
+        unreadable = unreadable | found.unreadable
     repaired = [each for each in chosen if each.key in found.repaired]
     if as_json:
         lists = {"repaired": repaired, "left": left}
         data = {name: [each.model_dump(exclude={"key"}) for each in items] for name, items in lists.items()}
-        typer.echo(json.dumps({"cloud": resolved.name, **data, "unreadable": found.unreadable}))
+        typer.echo(json.dumps({"cloud": resolved.name, **data, "unreadable": unreadable}))
     else:
-        for what, error in found.unreadable.items():
+        for what, error in unreadable.items():
             typer.echo(f"cannot check {what}: {error}")
         typer.echo(
             f"{len(repaired)} repaired, {len(left)} left" if repaired or left else "nothing found stuck or leaked"
         )
-    raise typer.Exit(int(bool(left or found.unreadable)))
+    raise typer.Exit(int(bool(left or unreadable)))

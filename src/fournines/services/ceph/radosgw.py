@@ -240,10 +240,19 @@ def _unit(cloud: Cloud, host: Host, login: str) -> str:
     )
 
 
+def admin(cloud: Cloud, host: Host, vault: Vault) -> tuple[str, ...]:
+    """The command radosgw-admin, for a gateway's host."""
+    return ("radosgw-admin", *_identity(ceph.login(cloud, vault, _user(host))))
+
+
+def _identity(login: str) -> tuple[str, ...]:
+    """No admin socket, or these tools would take over the daemon's."""
+    return ("--conf", _CONF, "--name", f"client.{login}", "--admin_socket=")
+
+
 def _zone(host: Host, login: str) -> Step:
     """Create the default zone from one host: gateways that start concurrently might create two."""
-    # No admin socket, or these tools would take over the daemon's.
-    identity = ("--conf", _CONF, "--name", f"client.{login}", "--admin_socket=")
+    identity = _identity(login)
     return Step(
         name="create the RGW zone",
         host=host.name,

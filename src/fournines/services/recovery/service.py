@@ -18,7 +18,8 @@ from fournines.services.openstack import cinder_backends
 from fournines.services.openstack.common import oslo
 from fournines.services.protocols import Monitored, Supervised
 from fournines.services.recovery.findings import Scan
-from fournines.services.recovery.onhost.recovery import CONFIG, STATE
+from fournines.services.recovery.onhost.recovery import STATE
+from fournines.services.recovery.onhost.recovery_access import CONFIG
 from fournines.services.recovery.onhost.recovery_nova import FAIL_BUILD
 from fournines.services.recovery.onhost.recovery_quotas import QUOTA_SYNC
 from fournines.services.render import restart_after, unit
@@ -99,6 +100,8 @@ def config(cloud: Cloud) -> dict[str, object]:
         "cloud": cloud.name,
         "automatic": RecoveryOptions.model_validate(cloud.services[Recovery.name].options).automatic,
         "services": services + ["ceph"] * ceph.used(cloud),
+        # Only for the resources of deleted projects.
+        "databases": [name for name in ("barbican", "designate") if name in cloud.services],
         "urls": {name: cloud.url(name) for name in services},
         "controllers": [host.name for host in cloud.services[Recovery.name].hosts],
         "hosts": {host.name: str(host.management) for host in cloud.services["recovery-agent"].hosts},

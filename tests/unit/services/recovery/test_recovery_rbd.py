@@ -1,5 +1,7 @@
 """RBD images of interrupted uploads. The errors are those of rbd 18."""
 
+import json
+import time
 from configparser import ConfigParser
 from types import SimpleNamespace
 
@@ -87,3 +89,39 @@ def test_only_a_leak_without_a_header_needs_no_confirmation(error, automatic):
 def test_another_error_is_no_reason_to_delete():
     with pytest.raises(RuntimeError):
         list(recovery_leaks.image_data(access(f"rbd: error opening image {NAME}: (110) Connection timed out")))
+
+
+def guest_disk(rows, watchers=()):
+    """A cloud with one disk in the guests' pool, and no guest."""
+    cloud = access("", rows)
+    cloud.options("cinder")["rbd"] = {"rbd_user": "cinder"}
+    cloud.config = {"rbd_backends": ["rbd"], "guest_pool": "vms", "cells": [""]}
+    answers = {
+        "ls": f"{NAME}_disk",
+        "info": json.dumps({"size": 1 << 30, "create_timestamp": time.ctime(1798761600)}),
+        "status": json.dumps({"watchers": watchers}),
+    }
+    respond = cloud.rbd
+    cloud.rbd = lambda user, verb, *argv: answers.get(verb) or respond(user, verb, *argv)
+    (leak,) = recovery_leaks.guest_data(cloud)
+    return cloud, leak
+
+
+def test_the_disk_of_a_guest_that_was_deleted_while_its_host_was_down_goes_unasked():
+    cloud, leak = guest_disk({"deleted <> 0": [{"project_id": "p"}]})
+    assert (leak.automatic, leak.project, leak.size, leak.created) == (True, "p", 1 << 30, 1798761600)
+    leak.action()
+    assert cloud.calls[-2:] == ["snap purge", "rm"]
+
+
+def test_it_stays_while_that_host_has_it_open():
+    cloud, leak = guest_disk({"deleted <> 0": [{"project_id": "p"}]}, watchers=["g1"])
+    with pytest.raises(RuntimeError, match="open"):
+        leak.action()
+    assert cloud.calls == []
+
+
+def test_a_disk_that_a_restore_has_made_unknown_needs_confirmation():
+    cloud, leak = guest_disk({})
+    leak.action()
+    assert (leak.automatic, cloud.calls) == (False, ["trash mv"])

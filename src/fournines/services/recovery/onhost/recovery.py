@@ -15,13 +15,12 @@ from contextlib import closing, suppress
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_state import write_json
-from fournines.services.recovery.onhost.recovery_access import Access, execute
-from fournines.services.recovery.onhost.recovery_loop import Recovery, key_of, one_line
+from fournines.services.recovery.onhost.recovery_access import CONFIG, Access, execute, one_line
+from fournines.services.recovery.onhost.recovery_loop import Recovery, key_of
 from fournines.services.recovery.onhost.recovery_rule import QUIET_S, SURVEYS
 from fournines.services.recovery.onhost.recovery_sources import sources
 from fournines.services.recovery.onhost.recovery_survey import survey
 
-CONFIG = "/etc/fournines/recovery.json"
 STATE = "/run/fournines-recovery/state.json"
 RESCAN = "/run/fournines-recovery/rescan"
 ROUND_S = QUIET_S / (SURVEYS - 1)

@@ -8,12 +8,14 @@ import ssl
 import subprocess
 from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
+from datetime import UTC, datetime
 from importlib import import_module
 from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from fournines.services.openstack.common.onhost.openstack_client import OpenStackClient
 
+CONFIG = "/etc/fournines/recovery.json"
 Row = dict[str, Any]
 _FILES = {"glance": "/etc/glance/glance-api.conf"}
 _VERSIONS = {"nova": "compute 2.53", "cinder": "volume 3.27", "placement": "placement 1.28"}
@@ -25,6 +27,15 @@ def execute(*argv: str, timeout: float = 60, stdin: str = "") -> str:
     if done.returncode:
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
     return done.stdout
+
+
+def one_line(error: Exception) -> str:
+    return " ".join(str(error).split())[:300] or type(error).__name__
+
+
+def timestamp(column: datetime | None) -> float | None:
+    """The services store times in UTC."""
+    return column.replace(tzinfo=UTC).timestamp() if column else None
 
 
 class Access:

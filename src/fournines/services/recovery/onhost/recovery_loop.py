@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from fournines.services.recovery.onhost.recovery_access import Access
+from fournines.services.recovery.onhost.recovery_access import Access, one_line
 from fournines.services.recovery.onhost.recovery_rule import Operation, Survey, Watch, advance
 from fournines.services.recovery.onhost.recovery_sources import Source
 
@@ -20,10 +20,6 @@ def key_of(operation: Operation) -> str:
     """What an operator confirms: this remedy for this version of the resource."""
     text = repr((operation.kind, operation.id, operation.state, operation.version, operation.remedy))
     return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
-def one_line(error: Exception) -> str:
-    return " ".join(str(error).split())[:300] or type(error).__name__
 
 
 @dataclass(frozen=True)
@@ -93,7 +89,10 @@ class Recovery:
         """Orphaned operations, and those of at least that age whose workers cannot be checked."""
         return [
             {
-                **{name: getattr(each, name) for name in ("kind", "id", "state", "project", "remedy")},
+                **{
+                    name: getattr(each, name)
+                    for name in ("kind", "id", "state", "project", "remedy", "size", "created")
+                },
                 "service": each.services[0],
                 "key": key_of(each),
                 "repairable": watch.orphaned and each.action is not None,

@@ -47,6 +47,10 @@ class Operation:
     hosts: tuple[str, ...] = ()
     """Where it may be worked on, besides the controllers."""
     queues: tuple[Queue, ...] = ()
+    size: int | None = field(default=None, compare=False)
+    """In bytes, as provisioned."""
+    created: float | None = field(default=None, compare=False)
+    """In seconds since the epoch."""
 
 
 @dataclass(frozen=True)
