@@ -50,7 +50,8 @@ def test_a_dead_cell_is_listed_in_part_while_the_other_creates_and_evacuates(lab
             for _ in range(5):
                 assert {each["id"]: each["status"] for each in get("/servers/detail")["servers"]}[inside] == "UNKNOWN"
             assert get(f"/servers/{inside}")["server"]["status"] == "UNKNOWN"
-            assert inside not in {each["id"] for each in get("/servers?limit=50", "2.1")["servers"]}
+            assert sdk.compute.get("/servers?limit=50", microversion="2.1", timeout=20).status_code == 500
+            assert inside not in {each["id"] for each in get("/servers?all_tenants=1&host=g1")["servers"]}
             assert {
                 each["host"] for each in get("/os-services")["services"] if each["status"] == "UNKNOWN"
             } == CELL_COMPUTE

@@ -18,7 +18,6 @@ from everyday_support import (
 )
 from running_lab import error_codes, wait_available, wait_until
 
-from fournines.errors import HostError
 from fournines.model.names import DEMO, EXTERNAL
 from fournines.services.openstack.nova.flavors import FLAVORS
 
@@ -123,23 +122,6 @@ def test_maintenance_moves_a_stopped_guest_and_leaves_it_stopped(lab, customer, 
     customer.sdk.compute.start_server(server.id)
     customer.wait(server)
     assert ssh(address, customer.key, "hostname").startswith("web")
-
-
-def test_novas_key_opens_only_the_instances_folder(lab):
-    def as_nova(*command):
-        return lab.on("g1", "setpriv", "--reuid=nova", "--regid=nova", "--clear-groups", *command)
-
-    folder = "/var/lib/nova/instances/ssh-test"
-    as_nova("ssh", "g2", "mkdir", "-p", folder)
-    as_nova("scp", "/etc/hostname", f"g2:{folder}/copy")
-    assert lab.on("g2", "cat", f"{folder}/copy") == "g1\n"
-    as_nova("ssh", "g2", "rm", "-rf", folder)
-    with pytest.raises(HostError, match="not allowed"):
-        as_nova("ssh", "g2", "id")
-    with pytest.raises(HostError, match="scp"):
-        as_nova("scp", "/etc/hostname", "g2:/var/lib/nova/copy")
-    with pytest.raises(HostError, match="scp"):
-        as_nova("scp", "g2:/etc/nova/fournines-compute.conf", "/dev/null")
 
 
 def test_port_forwarding(customer, guest):

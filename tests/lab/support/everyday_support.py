@@ -92,6 +92,7 @@ def upstream_resolver(lab: RunningLab):
 def assert_the_demo_guest_resolves_names(lab: RunningLab) -> None:
     demo, key = lab.json("demo", timeout=1800), lab.state.folder / DEMO
     assert demo["fixed"] in ssh(demo["address"], key, f"nslookup -type=a {DEMO}.openstack.internal")
+    assert demo["status"]["hostname"] == f"{DEMO}.openstack.internal", "the name that its metadata gave it"
     with upstream_resolver(lab):
         # dnsmasq takes a moment to notice the hosts' new resolver.
         wait_until(lambda: ANSWER in ssh(demo["address"], key, "nslookup -type=a www.example"), "an answer")
@@ -139,8 +140,8 @@ class Customer:
         if "block_device_mapping" not in arguments:
             arguments.setdefault("image_id", self.sdk.image.find_image(IMAGE).id)
         arguments.setdefault("networks", [{"uuid": self.sdk.network.find_network(self.name).id}])
-        flavor = self.sdk.compute.find_flavor("m1.tiny")
-        return self.wait(self.sdk.compute.create_server(name=name, flavor_id=flavor.id, key_name="key", **arguments))
+        arguments.setdefault("flavor_id", self.sdk.compute.find_flavor("m1.tiny").id)
+        return self.wait(self.sdk.compute.create_server(name=name, key_name="key", **arguments))
 
     def wait(self, server: Any, status: str = "ACTIVE") -> Any:
         def reached() -> bool:

@@ -3,7 +3,7 @@
 from contextlib import closing
 
 import pytest
-from everyday_support import new_customer
+from everyday_support import connect, new_customer
 from running_lab import status_lines, wait_until
 
 from fournines.clients.demo.guest import image as guest_image
@@ -21,10 +21,16 @@ def customer(built_lab, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def server(customer):
+def server(built_lab, customer):
+    admin = connect(built_lab.state.clouds_yaml, built_lab.cloud.name)
+    tiny = admin.compute.find_flavor("m1.tiny")
+    flavor = admin.compute.create_flavor(name="tpm", ram=tiny.ram, vcpus=1, disk=tiny.disk)
+    admin.compute.create_flavor_extra_specs(flavor, {"hw:tpm_version": "2.0"})
     properties = {"disk_format": "raw", "container_format": "bare", "hw_tpm_version": "2.0", **guest_image.PROPERTIES}
     image = customer.sdk.image.create_image("tpm", data=guest_image.ensure(silent).read_bytes(), **properties)
-    yield customer.boot("tpm", image_id=image.id, networks="none")
+    yield customer.boot("tpm", image_id=image.id, flavor_id=flavor.id, networks="none")
+    admin.compute.delete_flavor(flavor)
+    admin.close()
     customer.sdk.image.delete_image(image)
 
 
@@ -46,7 +52,7 @@ def test_a_drain_lists_it_while_it_runs_and_moves_it_once_stopped(lab, sdk, cust
     host = sdk.compute.get_server(server.id).compute_host
     assert_it_has_a_tpm(lab, host, server)
     try:
-        (line,) = lab.json("maintain", host, timeout=900)["left"]
+        (line,) = lab.json("maintain", host, exits=(1,), timeout=900)["left"]
         assert (server.id in line, "STILL RUNS" in line, "vTPM" in line) == (True, True, True), line
         customer.sdk.compute.stop_server(server)
         customer.wait(server, "SHUTOFF")

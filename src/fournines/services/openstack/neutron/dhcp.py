@@ -53,7 +53,11 @@ class NeutronDhcp(NeutronAgent):
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         # dnsmasq refuses a `resolv-file` in a folder that does not exist.
-        command = f"/bin/sh -c '(test ! -e {_RESOLVED} || echo resolv-file={_RESOLVED}) >{_DNSMASQ_CONF}'"
+        options = f"test ! -e {_RESOLVED} || echo resolv-file={_RESOLVED}"
+        if "designate" in cloud.services:
+            # Neutron names a port that it publishes only in its network's zone. Nova's metadata uses `dns_domain`.
+            options += "; echo expand-hosts"
+        command = f"/bin/sh -c '({options}) >{_DNSMASQ_CONF}'"
         return (replace(worker, precondition=command) for worker in super().workers(cloud))
 
 

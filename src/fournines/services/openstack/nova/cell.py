@@ -138,7 +138,7 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored, Networked):
             text = f"whether the cell {self.cell} serves is unknown: its controllers could not be read"
             yield StatusLine(text, trouble=True, code="NOVA-CELL-UNKNOWN")
         else:
-            text = f"the cell {self.cell} is down: its guests cannot be changed or evacuated, and lists are partial"
+            text = f"the cell {self.cell} is down: its guests cannot be changed or evacuated, and their lists fail"
             yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 
     def _conductors(self, cloud: Cloud) -> int:

@@ -20,8 +20,6 @@ _MAPPINGS = "/etc/nova/fournines-cells"
 _SEVERAL_CELLS: Sections = {
     # Every cell's connection takes these. With retries, each request waits 60 s for a cell that is down.
     "database": {"max_retries": 1, "retry_interval": 0},
-    # Otherwise every filtered or paged list fails then.
-    "api": {"list_records_by_skipping_down_cells": True},
     # Otherwise that cell's guests do not count.
     "quota": {"count_usage_from_placement": True},
     "filter_scheduler": {"track_instance_changes": False},

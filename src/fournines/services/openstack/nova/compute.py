@@ -161,6 +161,7 @@ class NovaCompute(OpenStack, Validated, Monitored):
                     "live_migration_timeout_action": "abort",
                     # Each volume and port of a q35 guest takes one. By default, only one is free for hotplug.
                     "num_pcie_ports": 24,
+                    # Only for flavors that have one; see `nova_tpm.py`.
                     "swtpm_enabled": True,
                     **_cpu(options.cpu_model),
                     **(_rbd(cloud, vault) if ceph.used(cloud) else {}),

@@ -13,8 +13,9 @@ from pydantic import PositiveInt
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.protocols import Upgradable, Validated
-from fournines.model.resources import Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Command, PreflightCheck, Step
+from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Options, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
@@ -23,7 +24,17 @@ from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp, wsgi_module
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
-from fournines.services.openstack.nova import cell_mappings, cell_status, consoles, departures, flavors, pci, scheduling
+from fournines.services.openstack.neutron.service import NeutronOptions
+from fournines.services.openstack.nova import (
+    cell_mappings,
+    cell_status,
+    consoles,
+    departures,
+    flavors,
+    migrations,
+    pci,
+    scheduling,
+)
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import Monitored, Networked
 from fournines.services.sizing import sizes
@@ -31,6 +42,7 @@ from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 CONF = "/etc/nova/nova.conf"
+_API_PROGRAM = "/usr/local/lib/fournines/nova_api.py"
 _CONSOLE_PORT = 6080
 MAX_CONSOLES = 128
 """Per proxy. It forks for each console without any limit, so one tenant could exhaust a controller's memory."""
@@ -130,7 +142,11 @@ class Nova(OpenStack, Validated, Upgradable, Monitored, Networked):
         return cell_status.status_lines(cloud, self.name, facts)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        declared = (consoles.proxy_certificate(vault), *super().resources(cloud, host, vault))
+        declared = (
+            consoles.proxy_certificate(vault),
+            migrations.signing_key(vault),
+            *super().resources(cloud, host, vault),
+        )
         return cell_mappings.resources(cloud, vault, declared, CONF) if cloud.cells else declared
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
@@ -138,10 +154,12 @@ class Nova(OpenStack, Validated, Upgradable, Monitored, Networked):
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
+        program = File(path=_API_PROGRAM, content=on_host("nova_api.py"))
         yield WsgiApp(
             unit="nova-api",
             endpoint="nova",
-            application=wsgi_module("nova.wsgi.osapi_compute"),
+            application=program.path,
+            program=program,
             processes=options.api_processes or sizes(cloud).nova_api_processes,
             threads=1,
             warm_up="GET /v2.1/servers/detail",
@@ -199,8 +217,6 @@ class Nova(OpenStack, Validated, Upgradable, Monitored, Networked):
                 "memcache_dead_retry": oslo.CACHE_DEAD_S,
                 "memcache_socket_timeout": 1.0,
             },
-            # Otherwise a listing silently omits the guests of a cell whose database is unreachable.
-            "api": {"list_records_by_skipping_down_cells": False},
             "conductor": {"workers": workers["conductor"]},
             "scheduler": {
                 "workers": workers["scheduler"],
@@ -211,6 +227,8 @@ class Nova(OpenStack, Validated, Upgradable, Monitored, Networked):
             **pci.sections(cloud),
             "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
             **{name: section for name, section in common.items() if name != "DEFAULT"},
+            # Otherwise a listing silently omits the guests of a cell whose database is unreachable.
+            "api": {**common["api"], "list_records_by_skipping_down_cells": False},
             "neutron": {
                 **common["neutron"],
                 "service_metadata_proxy": True,
@@ -246,6 +264,8 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault, user: str = Nova.nam
             "service_down_time": cloud.timers.service_down,
             "rpc_response_timeout": cloud.timers.rpc_response,
         },
+        # The domain of a guest's name in its metadata and on its config drive. Neutron resolves only its own.
+        "api": {"dhcp_domain": _dns_domain(cloud)},
         "service_user": {"send_service_user_token": True, **oslo.login(cloud, vault, user)},
         "placement": oslo.client(cloud, vault, user),
         "glance": {"region_name": cloud.region, "cafile": api_authority_file(cloud), "num_retries": 3},
@@ -265,6 +285,11 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault, user: str = Nova.nam
         "upgrade_levels": {"compute": "auto"},
         "oslo_concurrency": {"lock_path": "/run/lock/nova"},
     }
+
+
+def _dns_domain(cloud: Cloud) -> str:
+    options = cloud.services["neutron"].options if "neutron" in cloud.services else {}
+    return NeutronOptions.model_validate(options).dns_domain
 
 
 def _zone_changes(cloud: Cloud) -> Iterable[PreflightCheck]:

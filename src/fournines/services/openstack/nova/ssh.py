@@ -1,8 +1,8 @@
 """SSH between compute hosts, which Nova needs for resize and cold migration, even with all disks in Ceph.
 
 A separate sshd, so that the operator's own SSH configuration does not matter and is not changed. It runs as the user
-nova, accepts only the other compute hosts' keys, runs only Nova's file commands (`onhost/nova_ssh_command.py`), and can
-write only to the instances' folder. Each host has its own host key and client key, derived from the vault.
+nova, accepts only the other compute hosts' keys, and runs only Nova's file commands (`onhost/nova_ssh_command.py`) for
+a guest that is migrating (`migrations.py`). Each host has its own host key and client key, derived from the vault.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
+from fournines.services.openstack.nova import migrations
 from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP
 from fournines.services.protocols import Networked
 from fournines.services.render import daemon, restart_after, run_as, server_unit
@@ -41,7 +42,7 @@ class NovaSsh(Networked):
     log_units = (_UNIT,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        master = vault.key("nova ssh")
+        master = vault.key(migrations.MASTER_KEY)
         known, authorized = _peer_files(cloud, master)
         yield Directory(path=_CLIENT, owner="nova", group="nova", mode=0o700)
         yield File(path=f"{_CLIENT}/config", content=_CLIENT_CONFIG)
@@ -52,6 +53,7 @@ class NovaSsh(Networked):
         yield File(path=f"{_SERVER}/authorized_keys", content=authorized)
         yield File(path=f"{_SERVER}/sshd_config", content=_server_config(host))
         yield File(path=_PROGRAM, content=on_host("nova_ssh_command.py"))
+        yield from migrations.gate(cloud, vault)
         yield from daemon(_UNIT, _unit(), f"{_SERVER}/sshd_config", f"{_SERVER}/host_key")
 
     def health(self, cloud: Cloud, host: Host) -> Check:

@@ -2,20 +2,30 @@
 
 from __future__ import annotations
 
+from io import BytesIO
+
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 from real_hosts import files
 
-from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP, allowed
+from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP, allowed, requests
 
 GUEST = f"{INSTANCES}/6f1c1b1e-0d55-4a6c-9d4e-2f1d1f6a7b10"
+
+
+def anything(path, write):
+    return True
+
+
+def read_the_guest(path, write):
+    return path == GUEST and not write
 
 
 @pytest.mark.parametrize(
     "command", [f"touch {GUEST}/0a1b.tmp", f"rm {GUEST}/0a1b.tmp", f"mkdir -p {GUEST}", f"rm -rf {GUEST}", "true"]
 )
 def test_novas_commands_run(command):
-    assert allowed(command) == command.split()
+    assert allowed(command, anything) == command.split()
 
 
 @pytest.mark.parametrize(
@@ -26,7 +36,40 @@ def test_novas_commands_run(command):
     ],
 )
 def test_other_commands_are_refused(command):
-    assert allowed(command) is None
+    assert allowed(command, anything) is None
+
+
+def test_a_command_needs_the_right_to_write():
+    assert allowed(f"rm -rf {GUEST}", read_the_guest) is None
+
+
+def request(kind, text, rest=b""):
+    packet = bytes([kind, 0, 0, 0, 1]) + len(text).to_bytes(4) + text.encode() + rest
+    return len(packet).to_bytes(4) + packet
+
+
+def test_sftp_requests_that_are_permitted_pass_unchanged():
+    sent = [request(200, "limits@openssh.com"), request(17, GUEST), request(3, GUEST, b"\0\0\0\1"), request(5, "h")]
+    assert list(requests(BytesIO(b"".join(sent)), read_the_guest)) == sent
+
+
+@pytest.mark.parametrize(
+    "sent",
+    [
+        request(3, GUEST, b"\0\0\0\x1a"),
+        request(3, "/etc/passwd", b"\0\0\0\1"),
+        request(14, GUEST),
+        request(18, GUEST),
+        request(20, GUEST),
+        request(200, "hardlink@openssh.com"),
+        bytes(4),
+        b"\xff" * 8,
+    ],
+    ids=["write", "elsewhere", "mkdir", "rename", "symlink", "hardlink", "empty", "huge"],
+)
+def test_other_sftp_requests_end_the_session(sent):
+    with pytest.raises(PermissionError):
+        list(requests(BytesIO(sent), read_the_guest))
 
 
 def public(private: str) -> str:

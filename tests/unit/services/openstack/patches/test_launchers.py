@@ -13,7 +13,7 @@ from fournines.services.openstack.patches.startup import startup_source
 
 NOVA = {
     "libvirt.py": "def virEventRegisterDefaultImpl(): print('event loop')",
-    "nova/exception.py": "class GroupAffinityViolation(Exception): pass",
+    "nova/exception.py": "GroupAffinityViolation = MigrationPreCheckError = Exception",
     "nova/objects.py": "class Instance:\n    get_by_uuid = None",
     "nova/service.py": "def serve(server): print(server.manager.start_instance.__code__.co_name)",
     "nova/storage/rbd_utils.py": "class RBDDriver:\n    get_pool_info = None\nclass RbdProxy: pass",

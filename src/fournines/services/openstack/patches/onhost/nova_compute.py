@@ -1,4 +1,4 @@
-"""nova-compute, with three patches besides those of `nova_node.py` and `nova_snapshots.py`.
+"""nova-compute, with three patches besides those of `nova_grants.py`, `nova_node.py` and `nova_snapshots.py`.
 
 1. It drops stale requests. RPC messages for a dead host wait in its queue, and Nova 31.0 runs them when the host
    returns, although its guests have been evacuated. `start_instance` and `rescue_instance` then start a guest a second
@@ -15,6 +15,7 @@ from functools import wraps
 from importlib import import_module
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.nova_grants import grant_migrations
 from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
 from fournines.services.openstack.patches.onhost.nova_snapshots import remove_backup_snapshots
 
@@ -79,6 +80,7 @@ def main(*more: Callable[[], None]) -> "int | None":
 
     # Patched this late because the manager's module reads the configuration on import.
     def serve_guarded(server: Any, **options: Any) -> None:
+        grant_migrations(server.manager)
         for name in (*GUARDED_METHODS, *HOST_BOUND_METHODS):
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
         violation = import_module("nova.exception").GroupAffinityViolation
