@@ -288,8 +288,8 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault, user: str = Nova.nam
 
 
 def _dns_domain(cloud: Cloud) -> str:
-    options = cloud.services["neutron"].options if "neutron" in cloud.services else {}
-    return NeutronOptions.model_validate(options).dns_domain
+    neutron = cloud.services.get("neutron")
+    return NeutronOptions.model_validate(neutron.options if neutron else {}).dns_domain
 
 
 def _zone_changes(cloud: Cloud) -> Iterable[PreflightCheck]:
