@@ -2,6 +2,8 @@
 
 Whoever holds a presigned PUT could add `x-amz-copy-source`, and copy any of the signer's objects, or `x-amz-acl`. S3
 refuses such a request, and so do these rules. Signature version 2 covers those headers by itself.
+
+Swift's temporary URLs sign no header at all. Swift refuses `X-Copy-From` with one, and RGW only from 20.2.6 on.
 """
 
 from __future__ import annotations
@@ -12,6 +14,7 @@ UNSIGNED_HEADER = (
 )
 """Matches `SENT,HEADERS/SIGNED;HEADERS`. RGW reads the other prefixes as `x-amz-`. The payload's hash is always signed.
 HAProxy's ACLs capture only named groups."""
+_COPIES = ("x-copy-from", "x-amz-copy-source")
 _ERROR = "<Error><Code>AccessDenied</Code><Message>The request has headers that are not signed</Message></Error>"
 
 RULES = (
@@ -22,4 +25,8 @@ RULES = (
     "http-request set-var(txn.signed) url_param(X-Amz-SignedHeaders,&,i),url_dec,lower",
     f"http-request return status 403 content-type application/xml string '{_ERROR}'"
     f" if {{ var(txn.presigned) -m bool }} {{ req.hdr_names,lower,concat(/,txn.signed) -m reg '{UNSIGNED_HEADER}' }}",
+    "http-request set-var(txn.temporary) bool(true) if { query,url_dec,lower -m sub temp_url_sig }",
+    "http-request set-var(txn.temporary) bool(true) if { query -m found } !{ query,url_dec -m found }",
+    "http-request return status 403 content-type text/plain string 'A temporary URL cannot copy an object'"
+    f" if {{ var(txn.temporary) -m bool }} {{ req.hdr_names,lower,regsub(_,-,g) -m sub {' '.join(_COPIES)} }}",
 )

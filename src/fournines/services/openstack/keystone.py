@@ -31,7 +31,7 @@ from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.oidc import federation
-from fournines.services.openstack.patches.startup import startup_hook
+from fournines.services.openstack.patches.startup import startup_hook, startup_module
 from fournines.services.openstack.replica.service import gate
 from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini
@@ -160,7 +160,7 @@ class Keystone(
         )
         yield from daily("keystone-purge", "Purge of expired and deleted trusts", user="keystone", command=_PURGE)
         yield keystone_keys.TIMER_UNIT
-        reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{keystone_keys.CREDENTIAL_KEYS}/0")
+        reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, startup_module(cloud), f"{keystone_keys.CREDENTIAL_KEYS}/0")
         yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:

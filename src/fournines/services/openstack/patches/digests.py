@@ -28,8 +28,8 @@ class Code:
     package: str
     path: str
     """Absolute, or relative to Debian's dist-packages."""
-    digests: Mapping[str, str]
-    """Function, method or constant -> its digest by `onhost/patch_digests.py`."""
+    digests: Mapping[str, tuple[str, ...]]
+    """Function, method or constant -> its digests by `onhost/patch_digests.py` that the patch is known to work with."""
 
     def symbol(self, name: str) -> str:
         """The argument of `onhost/patch_digests.py` for one name in `digests`."""
@@ -44,11 +44,11 @@ class Patch:
     code: tuple[Code, ...]
 
 
-def _patch(name: str, services: list[str], **digests: str) -> Patch:
-    files: dict[tuple[str, str], dict[str, str]] = {}
+def _patch(name: str, services: list[str], **digests: str | list[str]) -> Patch:
+    files: dict[tuple[str, str], dict[str, tuple[str, ...]]] = {}
     for key, digest in digests.items():
         package, path, symbol = key.split()
-        files.setdefault((package, path), {})[symbol] = digest
+        files.setdefault((package, path), {})[symbol] = (digest,) if isinstance(digest, str) else tuple(digest)
     return Patch(name, tuple(services), tuple(Code(*file, own) for file, own in files.items()))
 
 
@@ -61,12 +61,12 @@ def packages(cloud: Cloud, host: Host) -> set[str]:
     return {code.package for patch in _loaded(cloud, host) for code in patch.code}
 
 
-def facts(service: str, cloud: Cloud, host: Host) -> Command | None:
-    """Facts: `digests` (`Code.symbol` -> digest). None if another service reports them for that host."""
+def facts(service: str, cloud: Cloud, host: Host, versions_of: Iterable[str] = ()) -> Command | None:
+    """Facts: see `package_facts.py`. None if another service reports them for that host."""
     if service != next((name for name in _REPORTERS if _runs(cloud, host, name)), None):
         return None
     symbols = [code.symbol(name) for patch in _loaded(cloud, host) for code in patch.code for name in code.digests]
-    return Command.piped("patch_digests.py", *symbols, awaits="digests of patched code")
+    return Command.piped("package_facts.py", *symbols, *versions_of, awaits="the state of its packages")
 
 
 def status_lines(by_host: FactsByHost) -> Iterable[StatusLine]:
@@ -75,8 +75,8 @@ def status_lines(by_host: FactsByHost) -> Iterable[StatusLine]:
         changed: dict[str, tuple[set[str], set[str]]] = {}
         for host, reported in by_host.items():
             for code in patch.code:
-                for name, digest in code.digests.items():
-                    if reported.get("digests", {}).get(code.symbol(name), digest) != digest:
+                for name, known in code.digests.items():
+                    if reported.get("digests", {}).get(code.symbol(name), known[0]) not in known:
                         hosts, names = changed.setdefault(code.package, (set(), set()))
                         hosts.add(host)
                         names.add(name)

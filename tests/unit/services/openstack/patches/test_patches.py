@@ -18,6 +18,7 @@ from fournines.services.openstack.patches import digests
 from fournines.services.openstack.patches.digests import PATCHES
 from fournines.services.openstack.patches.onhost.patch_digests import digest
 from fournines.services.openstack.patches.startup import startup_module
+from fournines.services.supervision.vulnerable_packages import FIXES
 from fournines.state import State
 
 SOURCE = """\
@@ -79,13 +80,15 @@ def digest_commands(cloud, host):
         for name, placement in cloud.services.items()
         if here in placement.hosts
     }
-    return {name: command for name, command in commands.items() if command and '"digests"' in command.stdin}
+    return {name: command for name, command in commands.items() if command and "def digest(" in command.stdin}
 
 
 def symbols(*names):
     chosen = [patch for patch in PATCHES if patch.name in names]
     assert len(chosen) == len(names)
-    return {code.symbol(name): value for patch in chosen for code in patch.code for name, value in code.digests.items()}
+    return {
+        code.symbol(name): value[0] for patch in chosen for code in patch.code for name, value in code.digests.items()
+    }
 
 
 @pytest.mark.parametrize(
@@ -112,6 +115,10 @@ def symbols(*names):
                 "keystone_public",
                 "keystone_token",
                 "heat_cfn",
+                "access_rules",
+                "glance_owner",
+                "cinder_messages",
+                "cinder_initiators",
                 "heat_urls",
                 "cinder_conversion",
                 "glance_free_space",
@@ -134,6 +141,7 @@ def symbols(*names):
                 "nova_compute",
                 "nova_grants",
                 "nova_node",
+                "nova_rebuild",
                 "nova_snapshots",
                 "neutron_openvswitch_agent",
                 "ceilometer_polling",
@@ -144,7 +152,7 @@ def symbols(*names):
 )
 def test_each_host_reports_its_patches_once(metal, host, names):
     (command,) = digest_commands(metal(), host).values()
-    assert set(command.argv[3:]) == set(symbols(*names))
+    assert set(command.argv[3:]) - FIXES.keys() == set(symbols(*names))
 
 
 @pytest.mark.parametrize("name", ["cells", "lab", "ovn", "pair", "regions-two", "research"])
@@ -168,6 +176,21 @@ def test_a_changed_startup_patch_restarts_every_rpc_client(metal, tmp_path, monk
     clients = [each for each in found if isinstance(each, Unit) and configs & {*each.reads}]
     assert "nova-compute.service" in {each.name for each in clients}
     assert [each.name for each in clients if startup_module(cloud) not in each.reads] == []
+
+
+def test_a_changed_startup_patch_restarts_every_api(metal, vault):
+    cloud = metal()
+    found = [each for it in stages(cloud, vault) for part in it.parts for each in part.resources]
+    units = {each.name: each for each in found if isinstance(each, Unit) and each.running}
+    apis = [name for name in units if name.endswith("-api.service") or name == "keystone.service"]
+    assert "keystone.service" in apis
+    assert [name for name in apis if startup_module(cloud) not in units[name].reads] == []
+
+
+def test_upstreams_own_fix_does_not_stop_an_update():
+    (patch,) = (each for each in PATCHES if each.name == "access_rules")
+    ((name, (_, fixed)),) = patch.code[0].digests.items()
+    assert not list(digests.status_lines({"ctl1": {"digests": {patch.code[0].symbol(name): fixed}}}))
 
 
 def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):

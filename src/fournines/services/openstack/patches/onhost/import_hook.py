@@ -8,15 +8,18 @@ from typing import Any
 
 LOADERS: "dict[str, Callable[[Any], Any]]" = {}
 """Module name -> a function that takes the module's usual loader and returns the one to use."""
+_PATCHES: "dict[str, list[Callable[[Any], None]]]" = {}
 
 
 def after_import(name: str, patch: "Callable[[Any], None]") -> None:
-    """Calls `patch` with that module, once its code has run."""
+    """Calls `patch` with that module, once its code has run, and after the patches that were registered before."""
+    _PATCHES.setdefault(name, []).append(patch)
 
     class Loader(SourceFileLoader):
         def exec_module(self, module: Any) -> None:
             super().exec_module(module)
-            patch(module)
+            for each in _PATCHES[name]:
+                each(module)
 
     LOADERS[name] = lambda loader: Loader(loader.name, loader.path)
 
