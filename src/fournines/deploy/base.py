@@ -12,6 +12,7 @@ from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
 from fournines.services import catalogue
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.openstack.patches import digests
+from fournines.services.supervision import vulnerable_packages
 from fournines.services.tls import NODES_FILE, REGIONS_FILE, authority_file
 from fournines.state import Vault
 
@@ -36,6 +37,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
         authorities[REGIONS_FILE] = vault.api_cas()
     resources: tuple[Resource, ...] = (
         *package_source.resources(cloud),
+        *vulnerable_packages.resources(cloud),
         *(Package(name=name) for name in PACKAGES),
         Directory(path="/etc/fournines"),
         Directory(path="/var/lib/fournines"),

@@ -20,7 +20,14 @@ from fournines.services.tls import NODES_FILE, authority_file
 from fournines.state import Vault
 
 LAST = "leftovers"
-_SUBJECTS = {"package": "name", "user": "name", "unit": "name", "identity": "name", "sysctl": "key"}
+_SUBJECTS = {
+    "package": "name",
+    "minimum-version": "name",
+    "user": "name",
+    "unit": "name",
+    "identity": "name",
+    "sysctl": "key",
+}
 
 
 def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:

@@ -35,6 +35,17 @@ class Package(Resource):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class MinimumVersion(Resource):
+    """A Debian package is at least of this version, if it is installed. An older one is upgraded, unless it is held."""
+
+    kind = "minimum-version"
+    name: str
+    version: str
+    loaded_with: str
+    """After an upgrade, the units that read this file restart."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class User(Resource):
     """A system user exists, with these supplementary groups at least."""
 

@@ -25,6 +25,7 @@ from fournines.model.resources import Resource
 PROGRAMS = [
     "systemctl",
     "journalctl",
+    "apt-mark",
     "dpkg",
     "dpkg-query",
     "apt-get",

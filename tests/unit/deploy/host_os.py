@@ -1,5 +1,6 @@
 """A test double of a host's system programs, under $NINES_ROOT: systemctl, journalctl, dpkg, dpkg-query, apt-get,
-mount, useradd, usermod, groupadd, ip. The name that it is called by selects the program. Its state is in plain files:
+apt-mark, mount, useradd, usermod, groupadd, ip. The name that it is called by selects the program. Its state is in
+plain files:
 
     units.json       unit -> {active, sub, since, enabled, reload, fails, restarts, uptime}
     journal/UNIT     the unit's log; entries/UNIT: systemd's entries about it, as JSON lines
@@ -7,6 +8,7 @@ mount, useradd, usermod, groupadd, ip. The name that it is called by selects the
     packages         one installed package per line, with its version unless that is 1
     links            interfaces, as `ip -json address show` prints them
     archive          installable packages; all if this file is missing
+    offered          like `packages`, the versions that apt installs; held: what `apt-mark showhold` prints
     calls            one line per mutating call: program and arguments
 """
 
@@ -134,6 +136,11 @@ def dpkg_query(args: list[str]) -> int:
 
 
 def apt_get(args: list[str]) -> int:
+    offered = {line.split()[0]: line for line in lines("offered")}
+    if "--simulate" in args:
+        for line in offered.values():
+            print_out("Inst {} ({} Debian:13/stable [all])".format(*line.split()))
+        return 0
     record(["apt-get", args[-1] if "update" in args else "install " + " ".join(args[args.index("--") + 1 :])])
     if not os.path.exists(at("usr/sbin/policy-rc.d")) and "update" not in args:
         print_err("a package would start by itself")
@@ -150,7 +157,8 @@ def apt_get(args: list[str]) -> int:
         print_err(f"E: Unable to locate package {name}")
     if unavailable:
         return 100
-    write_lines("packages", sorted({*lines("packages"), *wanted}))
+    kept = [line for line in lines("packages") if line.split()[0] not in offered]
+    write_lines("packages", sorted({*kept, *offered.values(), *(name for name in wanted if name not in offered)}))
     return 0
 
 
@@ -196,6 +204,9 @@ def main(program: str, args: list[str]) -> int:
         return dpkg_query(args)
     if program == "apt-get":
         return apt_get(args)
+    if program == "apt-mark":
+        print_out("\n".join(lines("held")))
+        return 0
     if program == "mount":
         return mount(args)
     if program == "ip":

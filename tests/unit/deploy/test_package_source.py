@@ -97,7 +97,7 @@ def test_the_keys_apply_to_the_first_installation_and_are_undone(server, root, t
     put(tmp_path / "apt.conf", f'Dir "{root}/"; Dir::State::status "{root}/var/lib/dpkg/status";\n')
     installed = {}
 
-    def download(machine, wanted, channel):
+    def download(machine, wanted, channel, vet):
         """Stands in for the installation, which would change this machine."""
         for verb in (["update"], ["download", *wanted]):
             env = os.environ | {"APT_CONFIG": str(tmp_path / "apt.conf")}

@@ -6,6 +6,7 @@ import os
 import threading
 import time
 
+from fournines.deploy.agent import minimum_versions
 from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import evaluate_all, fail_restart_loops
 from fournines.deploy.agent.facts import free_space
@@ -28,6 +29,10 @@ def differences(machine: Machine, resources: list[Data], installed: dict[str, st
     units = [r for r in resources if r["kind"] == "unit"]
     states = unit_states([r["name"] for r in units])
     stamps, will_be = read_stamps(machine), contents(machine, resources)
+    outdated = minimum_versions.outdated(resources)
+    for path in minimum_versions.loaders(resources, outdated):
+        # So that a plan shows the restarts.
+        will_be[path] = b"upgraded"
     for index, wanted in enumerate(resources):
         kind = wanted["kind"]
         if kind == "leftovers":
@@ -36,6 +41,9 @@ def differences(machine: Machine, resources: list[Data], installed: dict[str, st
             continue
         if kind == "package":
             diffs: Differences = [("create", "")] if wanted["name"] not in installed else []
+        elif kind == minimum_versions.KIND:
+            version = outdated.get(wanted["name"])
+            diffs = [("update", f"({version} is vulnerable; fixed in {wanted['version']})\n")] if version else []
         elif kind == "unit":
             name = wanted["name"]
             diffs = diff_unit(machine, wanted, states[name], stamps, will_be)

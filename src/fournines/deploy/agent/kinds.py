@@ -1,4 +1,4 @@
-"""Dispatch tables for the resource kinds that are handled one at a time: all but packages and units."""
+"""Dispatch tables for the resource kinds that are handled one at a time: all but those of packages and units."""
 
 from __future__ import annotations
 
@@ -34,7 +34,14 @@ DIFF: dict[str, Callable[[Machine, Data], Differences]] = {
 }
 
 
-SUBJECT = {"sysctl": "key", "package": "name", "user": "name", "unit": "name", "identity": "name"}
+SUBJECT = {
+    "sysctl": "key",
+    "package": "name",
+    "minimum-version": "name",
+    "user": "name",
+    "unit": "name",
+    "identity": "name",
+}
 
 
 APPLY: dict[str, Callable[[Machine, Data], None]] = {

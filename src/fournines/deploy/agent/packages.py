@@ -43,9 +43,12 @@ def versions(names: list[str]) -> dict[str, str]:
     return {row[0]: row[2] for row in rows if row[1:2] == ["installed"]}
 
 
-def install(machine: Machine, wanted: dict[str, str], channel: Channel) -> None:
-    """Install packages (NAME[/SUITE] -> service) without starting daemons; finish any interrupted installation."""
-    _without_starts(machine, channel, lambda: _install(machine, wanted))
+def install(machine: Machine, wanted: dict[str, str], channel: Channel, vet: Callable[[list[str]], None]) -> None:
+    """Install packages (NAME[/SUITE] -> service) without starting daemons; finish any interrupted installation.
+
+    `vet` gets apt's command once the package lists are fresh, and may raise Refusal.
+    """
+    _without_starts(machine, channel, lambda: _install(machine, wanted, vet))
 
 
 def upgrade(machine: Machine, request: Data, channel: Channel) -> Data:
@@ -98,12 +101,14 @@ def _upgrade(machine: Machine, packages: list[str]) -> None:
         raise apt_output.failure(result.out or f"timed out after {INSTALL_TIMEOUT:g} s", {}, LOG)
 
 
-def _install(machine: Machine, wanted: dict[str, str]) -> None:
+def _install(machine: Machine, wanted: dict[str, str], vet: Callable[[list[str]], None]) -> None:
     _configure_unpacked()
     # Hosts with indexes from different days would install different versions.
     updated = programs.execute([*_APT, "update"], timeout=300)
     _fix_broken(machine)
-    result = _logged(machine, [*_INSTALL, "--", *wanted])
+    command = [*_INSTALL, "--", *wanted]
+    vet(command)
+    result = _logged(machine, command)
     if result.exit is None:
         raise Refusal(
             f"apt-get install timed out after {INSTALL_TIMEOUT:g} s, at {progress(machine)}",

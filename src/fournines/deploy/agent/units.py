@@ -106,7 +106,7 @@ def save_stamps(machine: Machine, had: dict[str, str], read: list[dict[str, str 
     """Record the stamps in `read` that differ from `had`, the current ones. A value of None deletes the stamp."""
     new = {key: value for stamps in read for key, value in stamps.items() if had.get(key) != value}
     if new:
-        _restamp(machine, channel, new)
+        restamp(machine, channel, new)
 
 
 def forget_stamps(machine: Machine, changes: Changes, channel: Channel) -> None:
@@ -114,10 +114,10 @@ def forget_stamps(machine: Machine, changes: Changes, channel: Channel) -> None:
     foreign = [change for change in changes if is_unit(change) and change["diff"] == FOREIGN]
     gone = {c["subject"] if c["action"] == "restart" else reload_key(c["subject"]) for c in foreign}
     if gone:
-        _restamp(machine, channel, dict.fromkeys(gone))
+        restamp(machine, channel, dict.fromkeys(gone))
 
 
-def _restamp(machine: Machine, channel: Channel, changed: Mapping[str, str | None]) -> None:
+def restamp(machine: Machine, channel: Channel, changed: Mapping[str, str | None]) -> None:
     """A value of None deletes the stamp."""
     with machine.lock("stamps", channel):
         stamps = {key: value for key, value in {**read_stamps(machine), **changed}.items() if value is not None}

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 
+from fournines.deploy.agent import minimum_versions
 from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.gather import differences
 from fournines.deploy.agent.kinds import APPLY
@@ -41,6 +43,9 @@ def write_locked(machine: Machine, resources: list[Data], channel: Channel) -> D
     missing: dict[str, str] = {
         "/".join(filter(None, (each["name"], each.get("suite")))): each.get("service", "") for each in packages
     }
+    outdated = minimum_versions.outdated(resources)
+    minimum_versions.mark_stale(machine, resources, outdated, channel)
+    missing |= dict.fromkeys(outdated, "")
     interrupted = any(change["index"] is None and change["subject"] == POLICY for change in did)
     if missing or interrupted:
         for change in did:
@@ -48,7 +53,7 @@ def write_locked(machine: Machine, resources: list[Data], channel: Channel) -> D
                 file = resources[int(change["index"])]
                 if file.get("before_packages"):
                     APPLY[change["kind"]](machine, file)
-        install(machine, missing, channel)
+        install(machine, missing, channel, partial(minimum_versions.refuse_vulnerable, resources, outdated))
     unmasked = any(change["action"] == "unmask" for change in changed)
     if unmasked:
         machine.check_output("systemctl", "daemon-reload", timeout=90)

@@ -44,6 +44,8 @@ _TICKETS = frozenset(
             "CEPH-DISK-DEAD",
             "COROSYNC-LINK-DOWN",
             "METERING-POLL-FAILED",
+            "PACKAGE-VULNERABLE",
+            "UPDATES-OVERDUE",
             _UNKNOWN,
         ),
     )

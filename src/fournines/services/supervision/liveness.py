@@ -19,6 +19,7 @@ from fournines.services import FactsByHost, StatusLine, implementing
 from fournines.services.openstack.patches import digests
 from fournines.services.protocols import Monitored, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, unit
+from fournines.services.supervision import vulnerable_packages
 from fournines.state import Vault
 
 _UNIT = "liveness.service"
@@ -50,10 +51,11 @@ class Liveness(Monitored):
         return Command(awaits="liveness.service to be active", argv=("systemctl", "is-active", _UNIT))
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return digests.facts(self.name, cloud, host)
+        return digests.facts(self.name, cloud, host, versions_of=vulnerable_packages.FIXES)
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        return digests.status_lines(facts[self.name])
+        yield from digests.status_lines(facts[self.name])
+        yield from vulnerable_packages.status_lines(cloud, facts[self.name])
 
 
 def _unit(cloud: Cloud) -> str:
