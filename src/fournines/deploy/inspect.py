@@ -83,6 +83,8 @@ class HostView:
     """Why the check of the host itself did not finish; else empty. Its disks, links and jobs are then unknown."""
     off: bool = False
     """It is unreachable, and its BMC reports Off. Set only by a caller that has asked the BMC."""
+    renewal: CheckResult | None = None
+    """The output of `renewal_facts.py`, on a host that renews certificates."""
 
     @property
     def whole(self) -> bool:
@@ -200,7 +202,7 @@ def view_of(cloud: Cloud, host: Host, seen: Mapping[str, CheckResult], off: floa
     here = inspection.services_on(cloud, host)
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
-    view = HostView(True, "", views, served, clock_off=off)
+    view = HostView(True, "", views, served, clock_off=off, renewal=seen.get("renewal"))
     return _with_host_check(view, seen["host"]) if "host" in seen else view
 
 

@@ -7,6 +7,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
 from fournines.deploy import base, firewall, package_source
+from fournines.deploy.renewal import added as with_renewal
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.derived import per_cloud
@@ -16,7 +17,7 @@ from fournines.model.steps import DEFAULT_STEP_TIMEOUT, Command, Disruption, Hos
 from fournines.services import Service, catalogue, implementing, overrides, service_as, services_in
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import Drainable, External, Networked, Provisioned, Supervised
-from fournines.services.tls import NODES_FILE, authority_file
+from fournines.services.tls import NODES_FILE, RENEWAL_CONFIG, authority_file
 from fournines.state import Vault
 
 LAST = "leftovers"
@@ -40,7 +41,7 @@ def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:
     """
     own = tuple(_stage(cloud, vault, placement) for placement in _placements(cloud))
     firewall.refuse_port_conflicts(cloud)
-    services = (base.stage(cloud, vault), *own)
+    services = (with_renewal(base.stage(cloud, vault), own), *own)
     cleanup = tuple(HostPart(host=host.name, resources=(Leftovers(),), health=None) for host in cloud.hosts)
     steps = tuple(step for each in implementing(cloud, Provisioned) for step in each.last_steps(cloud, vault))
     after = tuple(stage.name for stage in services)
@@ -52,18 +53,20 @@ def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:
 def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, ...]:
     """The stages reduced to these hosts' certificates and the reloads that they need.
 
-    Nothing is started, stopped or restarted, so this is safe while other hosts are down.
+    Nothing is started, stopped or restarted, so this is safe while other hosts are down. A daemon that cannot reload
+    keeps its certificate until the next full deployment.
     """
     found: list[Stage] = []
     for stage in stages(cloud, vault):
         parts: list[HostPart] = []
         for part in stage.parts:
             # Include the CA, so that preflight refuses hosts that were built with another one.
-            paths = {authority_file(cloud)}
+            paths = {authority_file(cloud), RENEWAL_CONFIG}
             if stage.name in cloud.services:
                 paths = {
                     each.path
                     for each in service_as(cloud, stage.name, Networked).certificates(cloud, cloud.host(part.host))
+                    if each.renewed
                 }
             own = tuple(renewed for each in part.resources if (renewed := _renewed(each, paths)))
             if own and part.host in hosts:

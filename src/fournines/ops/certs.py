@@ -5,21 +5,25 @@ from __future__ import annotations
 import datetime as dt
 import json
 import re
-from collections.abc import Mapping, Sequence
+import time
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
 from fournines.services import StatusLine, service_as
 from fournines.services.protocols import Networked
-from fournines.state import Vault
+from fournines.state import Vault, series
 
 if TYPE_CHECKING:
     from cryptography import x509
 
 WARN = 30
-"""Days before expiry from which a certificate is a problem. `nines apply` renews it from then on, if all hosts are
-reachable."""
+"""Days before expiry from which a certificate is a problem."""
+WARN_CA = 180
+"""The same for the CA, whose successor must reach all clients first."""
+_OVERDUE = 114
+"""Hosts renew a certificate with 132 days left, and `nines apply` does so for them from 115."""
 _DAY = 86400
 _VERIFY_FAILED = re.compile(r"CERTIFICATE_VERIFY_FAILED\] certificate verify failed: ([^(]*[^( ])")
 """Python's ssl error for a certificate that fails verification. The group is the reason."""
@@ -58,6 +62,7 @@ def check(
 
     A state is {hosts, not_after (ISO 8601), days_left, refused, problems}. `not_after` is the earliest expiry among the
     vault's certificate and the valid ones that hosts serve; it and `days_left` are null before the first is issued.
+    The CA's problems include those of each host's renewal.
 
     `refused` lists the hosts whose certificate fails verification. That is a problem even if the service is unhealthy,
     since it may be the cause. An unreachable host, or an unhealthy service that serves none, is no certificate problem.
@@ -86,14 +91,14 @@ def check(
                 continue
             seen = json.loads(served.seen)
             ends.append(float(seen["not_after"]))
-            if name not in issued or issued[name].serial_number != int(seen["serial"], 16):
-                line = f"certificate {name} on {host} differs from the vault's: nines apply"
-                problems.append(StatusLine(line, trouble=True, code="CERT-MISMATCH", subject=name))
+            problems += _outdated(name, host, seen, issued.get(name))
+        if name == "ca":
+            problems += [line for host in hosts for line in _renewal_problems(host, views[host])]
         end = dt.datetime.fromtimestamp(min(ends), dt.UTC) if ends else None
-        left = int((end - dt.datetime.now(dt.UTC)).total_seconds() // _DAY) if end else None
+        left = int((end.timestamp() - time.time()) // _DAY) if end else None
         # A certificate that expires with the CA cannot be renewed; the CA's own line reports it.
         expires_with_ca = name != "ca" and "ca" in issued and end == issued["ca"].not_valid_after_utc
-        if left is not None and left < WARN and not expires_with_ca:
+        if left is not None and left < (WARN_CA if name == "ca" else WARN) and not expires_with_ca:
             when = f"expires in {left} days" if left >= 0 else "has expired"
             remedy = "nines secrets rotate ca" if name == "ca" else "nines certs rotate"
             line = f"certificate {name} {when}: {remedy}"
@@ -111,6 +116,30 @@ def check(
         }
         all_problems += problems
     return found, all_problems
+
+
+def _outdated(name: str, host: str, seen: Mapping[str, Any], issued: x509.Certificate | None) -> Iterable[StatusLine]:
+    """`seen`: what the host serves. Any certificate of the vault's series will do, until it is overdue."""
+    if issued is None or not series.same(issued.serial_number, int(seen["serial"], 16)):
+        line = f"certificate {name} on {host} differs from the vault's: nines apply"
+        yield StatusLine(line, trouble=True, code="CERT-MISMATCH", subject=name)
+    elif float(seen["not_after"]) < min(issued.not_valid_after_utc.timestamp(), time.time() + _OVERDUE * _DAY):
+        line = f"{host} does not serve the renewed certificate {name}: nines apply"
+        yield StatusLine(line, trouble=True, code="CERT-RENEWAL-FAILED", subject=name)
+
+
+def _renewal_problems(host: str, view: HostView) -> Iterable[StatusLine]:
+    # A host that could check nothing has a line of its own.
+    if view.renewal is None or (view.unchecked and not view.renewal.ok):
+        return
+    if not view.renewal.ok:
+        # The last line of a traceback has the cause.
+        cause = view.renewal.seen.strip().rpartition("\n")[2][:160]
+        line = f"unknown whether {host} renews its certificates: {cause}"
+        yield StatusLine(line, trouble=True, code="CERT-RENEWAL-UNKNOWN", subject="renewal")
+    elif causes := json.loads(view.renewal.seen):
+        line = f"{host} does not renew its certificates ({'; '.join(causes)}): nines apply"
+        yield StatusLine(line, trouble=True, code="CERT-RENEWAL-FAILED", subject="renewal")
 
 
 def text(found: Mapping[str, Mapping[str, Any]], away: Sequence[str]) -> str:

@@ -68,6 +68,11 @@ class Certificate:
     """A port on the first of `addresses` that presents it by implicit TLS. None for a client certificate."""
     node: bool = False
     """Issued by the node CA, which only `tls.NODES_FILE` has. Required on hosts that are not controllers."""
+    renewed: bool = True
+    """The host switches to its successors; see `tls.RenewedFile`. False for a daemon that only a restart gives a new
+    one: it lasts as long as the CA, so that nothing restarts unattended."""
+    refuses_expired: bool = False
+    """The daemon's reload fails if it has expired."""
 
 
 @dataclass(frozen=True, slots=True)

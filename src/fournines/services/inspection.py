@@ -9,6 +9,7 @@ from fournines.model.steps import Check, Command, Tls
 from fournines.services import service_as, services_in
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import External, Monitored, Networked, Replicated, Supervised
+from fournines.services.tls import RENEWAL_CONFIG, RENEWAL_JOB
 
 
 def services_on(cloud: Cloud, host: Host) -> list[str]:
@@ -21,7 +22,7 @@ def services_on(cloud: Cloud, host: Host) -> list[str]:
 
 
 def checks(cloud: Cloud, host: Host, *, thorough: bool = True) -> dict[str, Check]:
-    """By `health SERVICE`, and if `thorough` also by `host`, `facts SERVICE` and `certificate NAME`."""
+    """By `health SERVICE`, and if `thorough` also by `host`, `renewal`, `facts SERVICE` and `certificate NAME`."""
     found: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
     for name in services_on(cloud, host):
         service = services_in(cloud)[name]
@@ -35,12 +36,18 @@ def checks(cloud: Cloud, host: Host, *, thorough: bool = True) -> dict[str, Chec
         if facts := Monitored.of(service).facts(cloud, host):
             found[f"facts {name}"] = facts
         for one in Networked.of(service).certificates(cloud, host):
+            if one.renewed:
+                found["renewal"] = _renewal_check()
             if one.port is not None:
                 awaits = f"the certificate {one.name}"
                 found[f"certificate {one.name}"] = Tls(
                     awaits=awaits, address=one.addresses[0], port=one.port, own=one.path
                 )
     return found
+
+
+def _renewal_check() -> Command:
+    return Command.piped("renewal_facts.py", RENEWAL_CONFIG, RENEWAL_JOB, awaits="the state of certificate renewal")
 
 
 def _host_check(cloud: Cloud, host: Host) -> Command:

@@ -2,16 +2,32 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 from fournines.model.cloud import Cloud
 from fournines.model.resources import File
 from fournines.services import Certificate
 from fournines.state import Vault
+from fournines.state.series import Entry
+from fournines.state.vault import LIFE_DAYS
 
 CA_FILE_PREFIX = "/usr/local/share/ca-certificates/fournines-"
 REGIONS_FILE = "/usr/local/share/ca-certificates/regions-fournines.crt"
 """`Vault.api_cas`, on every host of a cloud with other regions."""
 NODES_FILE = "/usr/local/share/ca-certificates/nodes-fournines.crt"
 """`Vault.node_cas`, on every host."""
+RENEWAL_JOB = "fournines-certificates"
+RENEWAL_CONFIG = "/etc/fournines/certificates.json"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RenewedFile(File):
+    """A PEM file whose certificate the host replaces by the next of `series`. `content` begins with the first.
+
+    Its daemon must read it for each connection, or list it in `reload_reads` and reload without an interruption.
+    """
+
+    series: tuple[Entry, ...] = field(hash=False)
 
 
 def authority_file(cloud: Cloud) -> str:
@@ -26,6 +42,10 @@ def api_authority_file(cloud: Cloud) -> str:
 
 def pem_file(vault: Vault, certificate: Certificate, owner: str = "root", readers: str | None = None) -> File:
     """The chain and key in one file, so a daemon never reads a mismatched pair. `readers`: a group with read access."""
-    chain, key = vault.certificate(certificate.name, certificate.addresses, node=certificate.node)
-    mode = 0o640 if readers else 0o600
-    return File(path=certificate.path, content=chain + key, owner=owner, group=readers or owner, mode=mode, secret=True)
+    name = certificate.name
+    days = LIFE_DAYS if certificate.renewed else None
+    content = "".join(vault.certificate(name, certificate.addresses, days, node=certificate.node))
+    if not certificate.renewed:
+        return File.private(certificate.path, content, owner, readers or "")
+    series = tuple(vault.series(name, node=certificate.node))
+    return RenewedFile.private(certificate.path, content, owner, readers or "", series=series)

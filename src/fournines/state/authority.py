@@ -10,19 +10,25 @@ from __future__ import annotations
 
 import datetime as dt
 import ipaddress
+import json
 import secrets
+import time
 from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
+from typing import cast
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from fournines.state import series
 from fournines.state.files import write_private
 from fournines.state.rotation import Phase
 
+RENEWED_WITH = 1 / 3
+"""The share of its life that a certificate has left when its successor is due."""
 _DAY = dt.timedelta(days=1)
 _USAGE = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
 
@@ -42,30 +48,68 @@ def _subject_names(addresses: Iterable[str]) -> x509.SubjectAlternativeName:
 
 
 def certificate(
-    folder: Path, name: str, addresses: Iterable[str], days: int, renew_before: int, *, node: bool = False
+    folder: Path, name: str, addresses: Iterable[str], days: float | None, *, node: bool = False
 ) -> tuple[str, str]:
     """Implements `Vault.certificate`. Not thread-safe."""
     wanted = _subject_names(sorted(set(addresses)))
     issuer, _ = authority(folder, node=node)
-    # A certificate that outlived the CA would look valid but fail verification. The node CA is never the older one.
-    ca_expiry = authority(folder)[0].not_valid_after_utc
+    ca_expiry = _ca_expiry(folder)
     path, key_path = folder / f"{name}.pem", folder / f"{name}.key"
     if path.exists() and key_path.exists():
         old = x509.load_pem_x509_certificate(path.read_bytes())
         names = old.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         expiry = old.not_valid_after_utc
-        fresh = expiry == ca_expiry or (expiry < ca_expiry and expiry - dt.datetime.now(dt.UTC) > renew_before * _DAY)
         usage = old.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
-        if fresh and (names, usage) == (wanted, _USAGE) and old.issuer == issuer.subject:
+        if expiry <= ca_expiry and (names, usage) == (wanted, _USAGE) and old.issuer == issuer.subject:
+            if days is None and expiry < ca_expiry:
+                key = cast(ec.EllipticCurvePublicKey, old.public_key())
+                longer = _builder(old.subject, key, old.not_valid_before_utc, ca_expiry)
+                write_private(path, _sign(folder, longer, names, node))
             return path.read_text(), key_path.read_text()
         # Delete the certificate before replacing its key, so that a crash leaves no mismatched pair.
         path.unlink()
     now = dt.datetime.now(dt.UTC)
-    chain, private = _issue(folder, name, wanted, now - _DAY, min(now + days * _DAY, ca_expiry), node)
+    end = ca_expiry if days is None else min(now + days * _DAY, ca_expiry)
+    chain, private = _issue(folder, name, wanted, now - _DAY, end, node)
     # The key first: an existing certificate marks the pair as complete.
     write_private(key_path, private)
     write_private(path, chain)
     return chain.decode(), private.decode()
+
+
+def issue_ahead(folder: Path, name: str, days: Iterable[float], *, node: bool = False) -> list[series.Entry]:
+    """Implements `Vault.series`. `days`: the life of each successor. Not thread-safe."""
+    if found := series.read(folder, name):
+        return found
+    text = (folder / f"{name}.pem").read_text()
+    first = x509.load_pem_x509_certificate(text.encode())
+    key = cast(ec.EllipticCurvePublicKey, first.public_key())
+    names = first.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    ca_expiry = _ca_expiry(folder)
+    # Every certificate is valid from a day before it is due, for clocks that are behind.
+    due = first.not_valid_before_utc + _DAY
+    end = first.not_valid_after_utc
+    found = [_entry(due, end, text)]
+    for life in days:
+        if end >= ca_expiry:
+            break
+        due = end - (end - due) * RENEWED_WITH
+        end = min(due + life * _DAY, ca_expiry)
+        shared = first.serial_number >> series.OWN_SERIAL_BITS << series.OWN_SERIAL_BITS
+        serial = shared | secrets.randbits(series.OWN_SERIAL_BITS)
+        signed = _sign(folder, _builder(first.subject, key, due - _DAY, end, serial), names, node)
+        found.append(_entry(due, end, signed.decode()))
+    write_private(series.file_of(folder, name), json.dumps(found))
+    return found
+
+
+def _entry(due: dt.datetime, end: dt.datetime, pem: str) -> series.Entry:
+    return {"from": int(due.timestamp()), "until": int(end.timestamp()), "pem": pem}
+
+
+def _ca_expiry(folder: Path) -> dt.datetime:
+    """A certificate that outlived the CA would look valid but fail verification. The node CA is never the older one."""
+    return authority(folder)[0].not_valid_after_utc
 
 
 def expired(folder: Path, name: str, addresses: Iterable[str]) -> tuple[str, str]:
@@ -76,10 +120,10 @@ def expired(folder: Path, name: str, addresses: Iterable[str]) -> tuple[str, str
 
 
 def _builder(
-    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, start: dt.datetime, end: dt.datetime
+    subject: x509.Name, key: ec.EllipticCurvePublicKey, start: dt.datetime, end: dt.datetime, serial: int = 0
 ) -> x509.CertificateBuilder:
-    builder = x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number())
-    identifier = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
+    builder = x509.CertificateBuilder(None, subject, key, serial or x509.random_serial_number())
+    identifier = x509.SubjectKeyIdentifier.from_public_key(key)
     return builder.not_valid_before(start).not_valid_after(end).add_extension(identifier, critical=False)
 
 
@@ -92,17 +136,21 @@ def _issue(
     node: bool = False,
 ) -> tuple[bytes, bytes]:
     """A new certificate and its new key, as PEM."""
-    issuer, issuer_key = authority(folder, node=node)
     key = ec.generate_private_key(ec.SECP256R1())
+    return _sign(folder, _builder(_name(name), key.public_key(), not_before, not_after), addresses, node), _pem(key)
+
+
+def _sign(folder: Path, builder: x509.CertificateBuilder, addresses: x509.SubjectAlternativeName, node: bool) -> bytes:
+    issuer, issuer_key = authority(folder, node=node)
     signed = (
-        _builder(_name(name), issuer.subject, key, not_before, not_after)
+        builder.issuer_name(issuer.subject)
         .add_extension(addresses, critical=False)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_USAGE, critical=False)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False)
         .sign(issuer_key, hashes.SHA256())
     )
-    return signed.public_bytes(serialization.Encoding.PEM), _pem(key)
+    return signed.public_bytes(serialization.Encoding.PEM)
 
 
 def _files(folder: Path, node: bool) -> tuple[Path, Path, Path]:
@@ -166,7 +214,8 @@ def _self_signed(key: ec.EllipticCurvePrivateKey, node: bool) -> bytes:
     now = dt.datetime.now(dt.UTC)
     subject = _name(f"fournines {'node CA' if node else 'CA'} {secrets.token_hex(4)}")
     certificate = (
-        _builder(subject, subject, key, now - _DAY, now + 3650 * _DAY)
+        _builder(subject, key.public_key(), now - _DAY, now + 3650 * _DAY)
+        .issuer_name(subject)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(
             x509.KeyUsage(
@@ -189,6 +238,11 @@ def _self_signed(key: ec.EllipticCurvePrivateKey, node: bool) -> bytes:
 
 def certificates(folder: Path) -> dict[str, x509.Certificate]:
     """Implements `Vault.certificates`."""
-    found = {path.stem: path for path in folder.glob("*.pem")}
-    # Of two CAs the older one, which must stay valid until the rotation ends.
-    return {name: x509.load_pem_x509_certificates(found[name].read_bytes())[0] for name in sorted(found)}
+    found: dict[str, x509.Certificate] = {}
+    now = time.time()
+    for name in sorted(path.stem for path in folder.glob("*.pem")):
+        due = [each["pem"] for each in series.read(folder, name) if each["from"] <= now]
+        pem = due[-1].encode() if due else (folder / f"{name}.pem").read_bytes()
+        # Of two CAs the older one, which must stay valid until the rotation ends.
+        found[name] = x509.load_pem_x509_certificates(pem)[0]
+    return found

@@ -10,7 +10,8 @@
     vault/ca-next.key           the new CA's key, until that CA issues certificates
     vault/node-ca*              the same for the node CA; see `authority.py`
     vault/identity.key          the key of shared states, once it no longer derives from ca.key
-    vault/NAME.pem, NAME.key    one certificate per name, for server and client use, renewed before it expires
+    vault/NAME.pem, NAME.key    one certificate per name, for server and client use
+    vault/NAME.series           that certificate and its successors; see `series.py`
 
 Secrets are never printed. A secret reaches a host only in a file of its own or on standard input.
 """
@@ -22,6 +23,7 @@ import json
 import secrets
 import threading
 from collections.abc import Callable, Iterable
+from itertools import chain, repeat
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -29,10 +31,13 @@ from fournines.state import peers
 from fournines.state.files import write_private
 from fournines.state.peers import Peer
 from fournines.state.rotation import Generations, Kind, Rotation
+from fournines.state.series import Entry
 
 if TYPE_CHECKING:
     from cryptography import x509
 
+LIFE_DAYS = 397
+"""Of each certificate of a series. Some clients refuse a server's certificate that lasts much longer."""
 _PREVIOUS_ADMIN = "previous admin"
 
 
@@ -165,17 +170,27 @@ class Vault:
             return path
 
     def certificate(
-        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30, *, node: bool = False
+        self, name: str, addresses: Iterable[str], days: float | None = LIFE_DAYS, *, node: bool = False
     ) -> tuple[str, str]:
         """A certificate for these DNS names and addresses: (chain, private key), both PEM.
 
-        It is valid for both server and client authentication. It is stored and reused until `renew_before` days before
-        it expires, or until the addresses or the CA change. `node`: the node CA issues it.
+        It is valid for both server and client authentication. It is stored and reused until the addresses or the CA
+        change, and `series` has its successors. `days=None`: it lasts as long as the CA. `node`: the node CA issues it.
         """
         from fournines.state import authority
 
         with self._lock:
-            return authority.certificate(self._folder, name, addresses, days, renew_before, node=node)
+            return authority.certificate(self._folder, name, addresses, days, node=node)
+
+    def series(self, name: str, first_days: Iterable[float] = (), *, node: bool = False) -> list[Entry]:
+        """The stored `certificate` of that name, and its successors until the CA expires. Issued once.
+
+        `first_days`: the lives of the first successors, if not `LIFE_DAYS`.
+        """
+        from fournines.state import authority
+
+        with self._lock:
+            return authority.issue_ahead(self._folder, name, chain(first_days, repeat(LIFE_DAYS)), node=node)
 
     def expired(self, name: str, addresses: Iterable[str]) -> tuple[str, str]:
         """Like `certificate`, but the certificate expired yesterday and is not stored."""
@@ -185,7 +200,7 @@ class Vault:
             return authority.expired(self._folder, name, addresses)
 
     def certificates(self) -> dict[str, x509.Certificate]:
-        """Every stored certificate by name, sorted; the CA's own is `ca`. Creates none."""
+        """The certificate that is due now for each name, sorted; the CA's own is `ca`. Creates none."""
         from fournines.state import authority
 
         return authority.certificates(self._folder)

@@ -26,6 +26,7 @@ from fournines.model.resources import File, Package, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Command, HostPart, Stage, Tcp
 from fournines.model.strategies import QUORUM
 from fournines.services import Service, catalogue
+from fournines.services.tls import RENEWAL_CONFIG
 from fournines.state import Vault
 
 LAB = Path(__file__).parents[3] / "clouds/lab.yaml"
@@ -110,7 +111,8 @@ def test_the_labs_stages(lab: Cloud, vault: Vault) -> None:
 def test_renewal_touches_only_certificates_on_the_given_hosts(lab: Cloud, vault: Vault) -> None:
     first, *stages = deploy.renewal(lab, vault, {"c1", "c2", "n1", "g1"})
     assert [part.host for part in first.parts] == ["c1", "c2", "n1", "g1"]
-    (authority,) = first.parts[0].resources
+    authority, series = first.parts[0].resources
+    assert series.path == RENEWAL_CONFIG
     assert isinstance(authority, File)
     assert authority.content == vault.ca(), "hosts with another CA are refused"
     assert all((stage.after, stage.steps) == ((), ()) for stage in stages)
@@ -126,7 +128,7 @@ def test_renewal_touches_only_certificates_on_the_given_hosts(lab: Cloud, vault:
     }
     units = {(name, each) for name, part in parts for each in part.resources if isinstance(each, Unit)}
     reloaded = {name for name, _ in units}
-    assert reloaded >= {"galera", "haproxy", "haproxy-local"}
+    assert reloaded >= {"galera", "haproxy", "haproxy-local", "libvirt"}
     assert "rabbitmq" in {name for name, _ in parts} - reloaded, "a broker rereads its certificate at each handshake"
     assert all((each.running, each.enabled) == (None, None) for _, each in units), "units are only reloaded"
 

@@ -34,8 +34,11 @@ class NamedVault(Vault):
     def node_cas(self) -> str:
         return "CA\nNODE CA\n"
 
+    def series(self, name: str, first_days: Iterable[float] = (), *, node: bool = False) -> list:
+        return [{"from": 0, "until": 1, "pem": f"SERIES({name})\n"}]
+
     def certificate(
-        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30, *, node: bool = False
+        self, name: str, addresses: Iterable[str], days: float | None = 397, *, node: bool = False
     ) -> tuple[str, str]:
         return f"{'NODE ' * node}CERTIFICATE({name}: {', '.join(addresses)})\n", f"KEY({name})\n"
 

@@ -109,6 +109,6 @@ def test_invalid_certificate_is_rejected_before_deployment(vault: Vault, tmp_pat
 
 def test_status_warns_before_the_certificate_expires(vault: Vault, tmp_path: Path) -> None:
     path = tmp_path / "expiring.pem"
-    path.write_text("".join(vault.certificate("expiring", [NAME], days=10, renew_before=0)))
+    path.write_text("".join(vault.certificate("expiring", [NAME], days=10)))
     (remark,) = catalogue()["haproxy"].status_lines(named(path), {})
     assert (remark.code, remark.trouble) == ("PUBLIC-CERT-EXPIRING", True)

@@ -60,13 +60,15 @@ def test_members_authenticate_each_other_with_one_certificate(vault: Vault, tmp_
     assert not peers_accept(vault, tmp_path / "foreign", authority=Vault(tmp_path / "another").ca())
 
 
-def test_a_certificate_is_reused_until_addresses_change_or_expiry_nears(vault: Vault) -> None:
+def test_a_certificate_is_reused_until_addresses_change(vault: Vault) -> None:
     first = vault.certificate("m", ["10.0.0.1", "c1"])
     assert vault.certificate("m", ["c1", "10.0.0.1"]) == first
-    assert vault.certificate("m", ["c1", "10.0.0.1"], renew_before=396) == first
-    renewed = vault.certificate("m", ["c1", "10.0.0.1"], renew_before=397)
-    assert serial(renewed[0]) != serial(first[0])
-    assert vault.certificate("m", ["c1"]) != renewed
+    series = vault.series("m")
+    assert series[0]["pem"] == first[0]
+    assert vault.series("m") == series
+    changed = vault.certificate("m", ["c1"])
+    assert serial(changed[0]) != serial(first[0])
+    assert vault.series("m")[0]["pem"] == changed[0]
 
 
 def test_no_certificate_outlives_the_ca(vault: Vault) -> None:
@@ -74,7 +76,8 @@ def test_no_certificate_outlives_the_ca(vault: Vault) -> None:
     authority = vault.certificates()["ca"].not_valid_after_utc
     first = vault.certificate("m", ["c1"], days=4000)
     assert vault.certificates()["m"].not_valid_after_utc == authority
-    assert vault.certificate("m", ["c1"], renew_before=4000) == first, "a renewal would not expire any later"
+    assert vault.certificate("m", ["c1"]) == first
+    assert len(vault.series("m")) == 1, "a successor would not expire any later"
 
 
 def test_a_forgotten_certificate_is_reissued_by_the_same_ca(vault: Vault, tmp_path: Path) -> None:

@@ -20,8 +20,8 @@ def certs(
     action: Annotated[
         Action | None,
         typer.Argument(
-            help="rotate: renew all certificates except the CA's, and roll them out to every reachable host without an "
-            "outage."
+            help="rotate: replace all keys and certificates except the CA's, on every reachable host and without an "
+            "outage. Hosts renew their certificates without it."
         ),
     ] = None,
     cloud: CloudOption = None,
@@ -58,7 +58,8 @@ def certs(
                 publish = partial(shared_state.publish, resolved, state, fleet, unreachable)
                 apply(stages.renewal(resolved, vault, reachable), fleet, observer, state.journal, checked=publish)
                 note = (
-                    f"skipped unreachable {', '.join(unreachable)}: run nines apply later to renew certificates there"
+                    f"skipped unreachable {', '.join(unreachable)}, and daemons that would have to restart: "
+                    "run nines apply later to replace their certificates"
                 )
                 observer(Event("note", "certs", note))
             else:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import hashlib
 import os
 import stat
+import time
 
+from fournines.deploy.agent import renewal_rule
 from fournines.deploy.agent.machine import Data, Differences, Machine, Refusal, temporary_path
 
 MAX_DIFF = 64 * 1024
@@ -49,10 +51,24 @@ def ids_of(machine: Machine, wanted: Data) -> tuple[int, int] | None:
 def has_content(machine: Machine, wanted: Data) -> bool:
     """For a file that was sent as a digest: whether the host has that content. If so, `wanted` gets it."""
     content = machine.read(wanted["path"]) if os.path.isfile(machine.at(wanted["path"])) else None
+    if content and (series := wanted.get("series")):
+        text = content.decode(errors="replace")
+        if held := renewal_rule.position(series, text):
+            content = renewal_rule.replaced(series, text, held, 0).encode()
     if content is None or hashlib.sha256(content).hexdigest() != wanted["sha256"]:
         return False
     wanted["content"] = content.decode()
     return True
+
+
+def follow_renewals(machine: Machine, resources: list[Data]) -> None:
+    """Give each file that has a `series` the certificate that this host should have now. Idempotent."""
+    for wanted in resources:
+        if series := wanted.get("series"):
+            held = renewal_rule.position(series, (machine.read(wanted["path"]) or b"").decode(errors="replace"))
+            chosen = renewal_rule.expected(series, held, time.time())
+            given = renewal_rule.position(series, wanted["content"]) or 0
+            wanted["content"] = renewal_rule.replaced(series, wanted["content"], given, chosen)
 
 
 def diff_file(machine: Machine, wanted: Data) -> Differences:

@@ -10,7 +10,7 @@ from fournines.deploy.agent import minimum_versions
 from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import evaluate_all, fail_restart_loops
 from fournines.deploy.agent.facts import free_space
-from fournines.deploy.agent.files import has_content
+from fournines.deploy.agent.files import follow_renewals, has_content
 from fournines.deploy.agent.kinds import DIFF, SUBJECT
 from fournines.deploy.agent.machine import Changes, Data, Differences, Machine, Refusal
 from fournines.deploy.agent.oslo import refuse_unknown_options
@@ -24,6 +24,7 @@ def differences(machine: Machine, resources: list[Data], installed: dict[str, st
     `installed`: package versions, if already known; saves a dpkg query.
     """
     found: Changes = []
+    follow_renewals(machine, resources)
     if installed is None:
         installed = versions(names_in(resources))
     units = [r for r in resources if r["kind"] == "unit"]

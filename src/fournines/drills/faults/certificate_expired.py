@@ -55,4 +55,6 @@ class CertificateExpired(OverlayFault):
             )
         files = {one.path: {"content": "".join(means.vault.expired(one.name, one.addresses))} for one in served}
         how = "restart" if files.keys() & read else "reload" if files.keys() & reloaded else "nothing"
+        if any(one.refuses_expired for one in served):
+            how = "restart"
         return Change(tuple(unit.name for unit in units), files, how)

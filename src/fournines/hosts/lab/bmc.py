@@ -43,7 +43,7 @@ def ensure(state: State, endpoints: list[Endpoint], bound: float = 120) -> bool:
     """
     vault = state.vault()
     vault.password("bmc")
-    chain, _ = vault.certificate("bmc", {one.address for one in endpoints})
+    chain, _ = vault.certificate("bmc", {one.address for one in endpoints}, days=None)
     text = json.dumps([asdict(one) for one in endpoints], indent=1)
     digest = hashlib.sha256(f"{fournines.__version__}{chain}{text}".encode()).hexdigest()
     if running(state) == digest:

@@ -183,7 +183,7 @@ def _tls(chain: str, key: str) -> ssl.SSLContext:
 async def _serve(state: State, digest: str) -> None:
     endpoints = [Endpoint(**one) for one in json.loads((state.lab / "bmc.json").read_text())]
     vault = state.vault()
-    tls = _tls(*vault.certificate("bmc", {one.address for one in endpoints}))
+    tls = _tls(*vault.certificate("bmc", {one.address for one in endpoints}, days=None))
     password = vault.password("bmc")
     for one in endpoints:
         app = application(one, Machine.of(state, one.host), password)

@@ -37,6 +37,7 @@ _URGENT_JOBS = ("keystone-fernet",)
 _TICKETS = frozenset(
     (
         *("BACKUP-STALE", "CERT-EXPIRING", "CERT-CA-EXPIRING", "CERT-MISMATCH", "PUBLIC-CERT-EXPIRING"),
+        *("CERT-RENEWAL-FAILED", "CERT-RENEWAL-UNKNOWN"),
         *(
             "OFFSITE-STALE",
             "CEPH-HEALTH-CHECK",

@@ -52,7 +52,7 @@ class Garbd(Scheduled, Provisioned, Networked):
         yield Unit(name="garbd.service", reads=(_PROGRAM, _CONF, _UNIT), reload_reads=(_PEM, authority))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        yield Certificate(f"garbd-{host.name}", (host.management, host.name), _PEM, None)
+        yield Certificate(f"garbd-{host.name}", (host.management, host.name), _PEM, None, renewed=False)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(awaits="garbd to join the primary component", argv=("python3", "-IS", _PROGRAM, "check", _CONF))

@@ -28,7 +28,7 @@ _UNIT = "fournines-rsyslog.service"
 _CONF, _SITE_CA = "/etc/fournines/rsyslog.conf", "/etc/fournines/syslog-ca.crt"
 _ROTATE = "/usr/local/lib/fournines/rotate_logs.py"
 _SENDER, _COLLECTOR = (
-    Certificate(it, (it,), f"/etc/fournines/{it}.pem", None, node=it == "log-sender")
+    Certificate(it, (it,), f"/etc/fournines/{it}.pem", None, node=it == "log-sender", renewed=False)
     for it in ("log-sender", "log-collector")
 )
 

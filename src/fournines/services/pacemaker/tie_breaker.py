@@ -43,7 +43,7 @@ class Qnetd(Scheduled, Networked):
         return _daemon(cloud, vault, self.name, "coroqnetd", self.certificates(cloud, host)[0], "QNetd Cert", command)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate]:
-        return (Certificate("qnetd", (_SERVER_NAME,), "/etc/fournines/qnetd.pem", None),)
+        return (Certificate("qnetd", (_SERVER_NAME,), "/etc/fournines/qnetd.pem", None, renewed=False),)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         members = str(len(cloud.services["corosync"].hosts))
@@ -52,7 +52,7 @@ class Qnetd(Scheduled, Networked):
 
 def client_certificate(cloud: Cloud) -> Certificate:
     """qnetd requires the cluster's name in it."""
-    return Certificate("qdevice", (cloud.name,), "/etc/fournines/qdevice.pem", None)
+    return Certificate("qdevice", (cloud.name,), "/etc/fournines/qdevice.pem", None, renewed=False)
 
 
 def client_resources(cloud: Cloud, vault: Vault) -> Iterable[Resource]:

@@ -21,7 +21,7 @@ _LABELS = {"cloud": "lab", "service": "keystone"}
 
 def serve(keystone: FakeCloud, folder: Path, days: int) -> float:
     """Serve a new certificate from now on, and return its expiry."""
-    Vault(folder).certificate("short", ["127.0.0.1"], days=days, renew_before=0)
+    Vault(folder).certificate("short", ["127.0.0.1"], days=days)
     keystone._tls.load_cert_chain(folder / "short.pem", folder / "short.key")  # pyright: ignore[reportPrivateUsage]
     shown = x509.load_pem_x509_certificate((folder / "short.pem").read_bytes())
     return shown.not_valid_after_utc.timestamp()

@@ -101,8 +101,8 @@ class Libvirt(Provisioned, Networked, Supervised):
         )
         # A reload keeps its open logs. A restart would lose those of running guests.
         yield Unit(name="virtlogd.service", reload_reads=(_LOG_DROP_IN,))
-        # Guests survive a restart. QEMU reads its certificates at each migration, libvirtd only at start.
-        yield Unit(name=UNIT, reads=(*reads, libvirtd.path, _CA))
+        # Guests survive a restart. QEMU reads its certificates at each migration.
+        yield Unit(name=UNIT, reads=(*reads, _CA), reload_reads=(libvirtd.path,))
         yield from consoles.renewal(cloud, qemu.path, _CA)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
@@ -113,7 +113,9 @@ class Libvirt(Provisioned, Networked, Supervised):
         names = (host.management, host.name, "127.0.0.1", "localhost")
         names += (migration_address(cloud, host),) if "migration" in cloud.networks else ()
         return (
-            Certificate(_certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT, node=True),
+            Certificate(
+                _certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT, node=True, refuses_expired=True
+            ),
             Certificate(f"qemu-{host.name}", names, f"{_PKI}/qemu/fournines.pem", None, node=True),
         )
 
@@ -205,6 +207,8 @@ def _unit(host: Host) -> str:
             ("Type", "notify"),
             ("ExecStartPre", f"/usr/bin/python3 {PROBE}"),
             ("ExecStart", "/usr/sbin/libvirtd --listen"),
+            # Keeps its connections, and so running migrations.
+            ("ExecReload", "/usr/bin/virt-admin server-update-tls libvirtd"),
             # Guests are child processes, and must survive a restart.
             ("KillMode", "process"),
             # Covers both test guests of the probe.
