@@ -5,12 +5,18 @@ from __future__ import annotations
 import datetime as dt
 from collections.abc import Iterable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Public
-from fournines.services import StatusLine
+from fournines.model.steps import Command
+from fournines.services import FactsByHost, StatusLine
 
-_WARN_DAYS = 14
+if TYPE_CHECKING:
+    from cryptography import x509
+
+_WARN_DAYS = (14, 30)
+"""A sixth of its life, within these bounds: an ACME client renews a certificate when a third is left."""
 
 
 def certificate(public: Public, also: Iterable[str] = ()) -> str:
@@ -19,23 +25,36 @@ def certificate(public: Public, also: Iterable[str] = ()) -> str:
     return text
 
 
-def problem(public: Public, also: Iterable[str] = ()) -> StatusLine | None:
-    """A status line if the certificate is invalid or expires soon."""
+def installed(path: str) -> Command:
+    """Facts: the `serial` of a host's copy, in hexadecimal; 0 if it has none."""
+    script = 'line=$(openssl x509 -noout -serial -in "$0") || line=0; printf \'{"serial": "%s"}\' "${line#serial=}"'
+    return Command.shell(script, path, awaits="the public certificate's serial number")
+
+
+def problems(public: Public, also: Iterable[str], facts: FactsByHost) -> Iterable[StatusLine]:
+    """Status lines if the certificate is invalid or expires soon, or if hosts have another one `installed`."""
     try:
-        _, expiry = _read(public, also)
+        _, leaf = _read(public, also)
     except NinesError as error:
-        return StatusLine(f"{error.message}: {error.remedy}", trouble=True, code=error.code)
-    days = (expiry - dt.datetime.now(dt.UTC)).days
-    text = f"{_describe(public)} expires in {days} days: replace the file, then run nines apply"
-    return StatusLine(text, trouble=True, code="PUBLIC-CERT-EXPIRING") if days < _WARN_DAYS else None
+        yield StatusLine(f"{error.message}: {error.remedy}", trouble=True, code=error.code)
+        return
+    days = (leaf.not_valid_after_utc - dt.datetime.now(dt.UTC)).days
+    life = (leaf.not_valid_after_utc - leaf.not_valid_before_utc).days
+    least, most = _WARN_DAYS
+    if days < min(max(life // 6, least), most):
+        text = f"{_describe(public)} expires in {days} days: replace the file, then run nines apply"
+        yield StatusLine(text, trouble=True, code="PUBLIC-CERT-EXPIRING")
+    if stale := [host for host, each in facts.items() if each and int(each["serial"], 16) != leaf.serial_number]:
+        text = f"{_describe(public)} is not the one on {', '.join(stale)}: nines apply"
+        yield StatusLine(text, trouble=True, code="CERT-MISMATCH", subject=public.name)
 
 
 def _describe(public: Public) -> str:
     return f"the certificate of {public.name} in {public.certificate}"
 
 
-def _read(public: Public, also: Iterable[str]) -> tuple[str, dt.datetime]:
-    """The file's text, and the certificate's expiry."""
+def _read(public: Public, also: Iterable[str]) -> tuple[str, x509.Certificate]:
+    """The file's text, and its first certificate."""
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
 
@@ -64,4 +83,4 @@ def _read(public: Public, also: Iterable[str]) -> tuple[str, dt.datetime]:
         raise NinesError(
             f"{_describe(public)} expired on {expiry:%Y-%m-%d}", "replace the file", code="PUBLIC-CERT-EXPIRED"
         )
-    return data.decode(), expiry
+    return data.decode(), leaf

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import datetime as dt
+import json
+import subprocess
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,7 +17,7 @@ from fournines.model import Cloud
 from fournines.model.cloud import Public
 from fournines.model.resources import File, Unit
 from fournines.services import catalogue, public_name
-from fournines.state import State, Vault
+from fournines.state import State, Vault, authority
 
 NAME = "cloud.example.net"
 
@@ -29,10 +32,10 @@ def named(certificate: Path | None = None) -> Cloud:
     return replace(load("lab"), public=Public(NAME, str(certificate) if certificate else None))
 
 
-def pem_file(folder: Path, authority: Vault, *names: str) -> Path:
+def pem_file(folder: Path, issuer: Vault, *names: str) -> Path:
     """A PEM file as an operator would supply it."""
     path = folder / f"{names[0]}.pem"
-    path.write_text("".join(authority.certificate("own", names)))
+    path.write_text("".join(issuer.certificate("own", names)))
     return path
 
 
@@ -112,3 +115,26 @@ def test_status_warns_before_the_certificate_expires(vault: Vault, tmp_path: Pat
     path.write_text("".join(vault.certificate("expiring", [NAME], days=10)))
     (remark,) = catalogue()["haproxy"].status_lines(named(path), {})
     assert (remark.code, remark.trouble) == ("PUBLIC-CERT-EXPIRING", True)
+
+
+def test_a_certificate_of_a_year_is_announced_a_month_ahead(vault: Vault, tmp_path: Path) -> None:
+    now = dt.datetime.now(dt.UTC)
+    for life, codes in ((90, []), (365, ["PUBLIC-CERT-EXPIRING"])):
+        end = now + dt.timedelta(days=25)
+        pair = authority._issue(vault.folder, "own", authority._subject_names([NAME]), end - dt.timedelta(life), end)
+        (path := tmp_path / "own.pem").write_bytes(b"".join(pair))
+        assert [each.code for each in catalogue()["haproxy"].status_lines(named(path), {})] == codes
+
+
+def test_a_renewed_file_that_was_never_applied_is_a_problem(vault: Vault, tmp_path: Path) -> None:
+    old = pem_file(tmp_path, vault, NAME).rename(tmp_path / "old.pem")
+    vault.forget_certificates(["own"])
+    new = pem_file(tmp_path, vault, NAME)
+    copies = {"c1": new, "c2": old, "c3": tmp_path / "missing"}
+    facts = {
+        host: json.loads(subprocess.run(public_name.installed(str(path)).argv, capture_output=True, check=True).stdout)
+        for host, path in copies.items()
+    }
+    (line,) = catalogue()["haproxy"].status_lines(named(new), {"haproxy": facts | {"c4": {}}})
+    assert (line.code, line.trouble) == ("CERT-MISMATCH", True)
+    assert " on c2, c3: " in line.text

@@ -54,7 +54,7 @@ class Expiry:
 
 
 EXPIRIES = (Expiry(30, "ticket"), Expiry(3, "page"))
-"""`nines apply` renews certificates that have less than 30 days left."""
+"""Hosts renew their certificates long before, except the CA's and the site's own."""
 _CERTIFICATES = (
     (
         METRIC,
@@ -171,7 +171,8 @@ def _expiry_alert(cloud: str, expiry: Expiry, metric: str, summary: str, consequ
             "description": f"{{{{ $value | humanizeDuration }}}} left. After that, {consequence}.",
             "action": (
                 f"nines status {cloud} and nines certs -c {cloud} list the expiry dates; "
-                f"nines certs rotate -c {cloud} renews them without an outage."
+                f"nines certs rotate -c {cloud} renews them without an outage. "
+                "The CA needs nines secrets rotate ca, and public.certificate a new file and nines apply."
             ),
         },
     }

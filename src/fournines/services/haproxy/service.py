@@ -19,7 +19,7 @@ from fournines.model.cloud import Cloud, Host, Needs, Placement, Public, Strateg
 from fournines.model.ports import Exporter, LivenessProbe, Port
 from fournines.model.protocols import ConfigError, FailsOver, LoadBalanced, Validated
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
-from fournines.model.steps import Check, Disruption, Http
+from fournines.model.steps import Check, Command, Disruption, Http
 from fournines.model.strategies import ADDRESS, ANYCAST
 from fournines.services import (
     Certificate,
@@ -139,11 +139,12 @@ class Haproxy(FailsOver, Validated, Networked, Supervised, Monitored, Drainable)
                 "this key",
             )
 
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        return public_name.installed(PUBLIC_CERTIFICATE) if _public_with_certificate(cloud) else None
+
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        if (public := _public_with_certificate(cloud)) and (
-            problem := public_name.problem(public, _public_names(cloud))
-        ):
-            yield problem
+        if public := _public_with_certificate(cloud):
+            yield from public_name.problems(public, _public_names(cloud), facts.get(self.name, {}))
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """A soft stop closes the listeners at once. The VIP's monitor would notice that only seconds later."""
