@@ -147,7 +147,7 @@ def measure(server: Server, megabytes: int) -> dict[str, Cost]:
     checksums = f"CHECKSUM TABLE {', '.join(TABLES)}"
     before = server.sql(checksums)
     settings = {"cloud": "bench", "host": "c1", "folder": "/var/out", "databases": ["nova"], "reserve": 1 << 30}
-    given = json.dumps({**settings, "recipients": [key.recipient]})
+    given = json.dumps({**settings, "recipients": [key.recipient], "signing_key": "bench"})
 
     def take(name: str, *words: str) -> str:
         argv = server.argv("python3", "-ISc", on_host("database_backup.py"), "-", "take", *words)

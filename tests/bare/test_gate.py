@@ -43,6 +43,10 @@ AUDITS = {
 }
 
 
+def recovery_key_file():
+    return RACK.state.folder / "recovery.key"
+
+
 def packages(site, host):
     return site.on(host, "dpkg-query", "--show").splitlines()
 
@@ -126,8 +130,11 @@ def test_plan_reports_all_problems_and_installs_nothing(site, tmp_path):
 
 
 def test_up_converges_after_kill_during_package_installation(site):
+    if not recovery_key_file().exists():
+        assert error_codes(site.nines("up", exits=(1,)).stderr) == {"RECOVERY-KEY-MISSING"}
+    argv = [NINES, "up", site.file, "--recovery-key", recovery_key_file()]
     with shared_install(RACK, {"c3": ("c1", "c2"), "g1": ("g2",)}):
-        with subprocess.Popen([NINES, "up", site.file], stderr=subprocess.PIPE, text=True) as first:
+        with subprocess.Popen(argv, stderr=subprocess.PIPE, text=True) as first:
             output = []
             for line in first.stderr:
                 output.append(line)
@@ -170,6 +177,15 @@ def test_the_migrations_leave_the_same_collations_on_all_members(site):
 def test_a_second_apply_changes_nothing(site):
     applied = site.json("apply")
     assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])
+
+
+def test_a_new_machine_verifies_the_first_backup_and_gets_the_vault(site, tmp_path, monkeypatch):
+    password = site.state.vault().password("admin")
+    for machine, words in (("a", ("latest", "--dry-run")), ("b", ("--vault",))):
+        monkeypatch.setenv("NINES_STATE", str(tmp_path / machine))
+        site.trust()
+        site.nines("restore", *words, "--key", str(recovery_key_file()))
+        assert site.state.vault().password("admin") == password
 
 
 def test_verify_resizes_a_guest(site):

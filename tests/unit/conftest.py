@@ -56,6 +56,7 @@ def keystone(tmp_path):
 def ssh_down(monkeypatch):
     """Every SSH host is unreachable, without a connection attempt."""
     monkeypatch.setattr(SshHost, "argv", lambda self, command: ["sh", "-c", "exit 255"])
+    monkeypatch.setattr(SshHost, "offered_key", lambda self: None)
 
 
 @pytest.fixture(autouse=True)

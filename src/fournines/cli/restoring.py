@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import datetime as dt
 import os
-import sys
 import tempfile
 import textwrap
 import time
@@ -16,15 +15,17 @@ from typing import IO, Any
 
 import typer
 
+from fournines.cli import confirm as asking
 from fournines.cli.build import build
 from fournines.cli.clouds import connect, load
 from fournines.cli.progress import watch
+from fournines.cli.trust import first_contact
 from fournines.deploy.lock import cloud_lock
 from fournines.deploy.skip_hosts import skippable
 from fournines.errors import HostError, NinesError
 from fournines.ops import backups
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import differences, reconcile, workstation
+from fournines.ops.restore import differences, origin, reconcile, workstation
 from fournines.ops.restore.archive import Archive, opened
 from fournines.ops.restore.run import Restored, Situation, examine, restore
 from fournines.ops.restore.sql import Repair
@@ -42,6 +43,7 @@ class Request:
     discard: bool = False
     without: Sequence[str] = ()
     removed_cells: Sequence[str] = ()
+    accept_unverified: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +108,11 @@ def run(request: Request) -> Result:
     identities = age.read_identities(request.key)
     given = request.cloud or os.environ.get("NINES_CLOUD")
     source = _source(request.archive, given)
-    with prepared(source, identities, given, find_cloud=Path(request.archive).exists()) as (archive, given):
+    is_file = Path(request.archive).exists()
+    with prepared(source, identities, given, find_cloud=is_file, accepted=request.accept_unverified) as (
+        archive,
+        given,
+    ):
         return _restore(request, given, archive, [each.recipient for each in identities])
 
 
@@ -117,20 +123,27 @@ def prepared(
     given: str | None,
     *,
     find_cloud: bool,
+    accepted: bool,
 ) -> Generator[tuple[Archive, str | None]]:
-    """Opens the archive, and installs what this machine lacks. Also yields the cloud: the `given` one, or with
-    `find_cloud` the archive's. Raises NinesError."""
+    """Opens the archive, verifies its origin, and only then installs what this machine lacks. Also yields the cloud:
+    the `given` one, or with `find_cloud` the archive's. `accepted`: see `confirm_unverified`. Raises NinesError."""
     scratch = state_root()
     scratch.mkdir(parents=True, exist_ok=True)
     with source as (name, file), opened(name, file, identities, scratch) as archive:
-        if not given and find_cloud:
-            given = str(workstation.cloud_file(archive))
+        named = bool(given) or not find_cloud
+        if named:
+            workstation.require_own(archive, load(given))
+        found = origin.of_archive(archive, identities)
+        if found.doubt:
+            confirm_unverified(found.doubt, accepted=accepted)
+        if not named:
+            given = str(workstation.cloud_file(archive, own_state=found.own_state))
             typer.echo(f"using the cloud file {given}", err=True)
         cloud = load(given)
         state = State(cloud.name)
         with state.lock("restore"):
-            workstation.require_own(archive, cloud, state)
-            for path in workstation.install(archive, cloud, state):
+            workstation.require_own(archive, cloud)
+            for path in workstation.install(archive, cloud, state, named=named):
                 typer.echo(f"wrote {path} from the archive", err=True)
         yield archive, given
 
@@ -138,9 +151,19 @@ def prepared(
 def confirm(consequences: str, *, yes: bool) -> None:
     """Raises NinesError unless the operator agrees."""
     typer.echo(consequences, err=True)
-    # sys.stdin is None if it is closed.
-    if not yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Restore?", err=True)):
-        raise NinesError("not confirmed: no host was changed", "confirm, or add --yes", code="RESTORE-UNCONFIRMED")
+    asking.confirm("Restore?", yes=yes, code="RESTORE-UNCONFIRMED")
+
+
+def confirm_unverified(doubt: str, *, accepted: bool) -> None:
+    """`accepted`: `--accept-unverified`. `--yes` is no answer: a script that has it expects the cloud's own archives.
+
+    Raises NinesError unless the operator agrees."""
+    typer.echo(textwrap.fill(f"{doubt} Whoever wrote it gets control of the cloud.", 80), err=True)
+    try:
+        asking.confirm("Use it all the same?", yes=accepted, code="RESTORE-UNVERIFIED")
+    except NinesError as error:
+        remedy = "if nobody else could write to where it was stored, confirm on a terminal or add --accept-unverified"
+        raise NinesError("the origin is not verified: nothing was written", remedy, code=error.code) from None
 
 
 def _restore(request: Request, given: str | None, archive: Archive, readers: Sequence[str]) -> Result:
@@ -157,7 +180,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
         began = time.monotonic()
         with watch(f"restore {cloud.name}") as observer:
             site = Site(cloud, fleet, state.vault(), observer)
-            keys = None if request.discard else sorted({*readers, *recipients(cloud)})
+            keys = None if request.discard else sorted({*readers, *recipients(cloud, site.vault)})
             restored = restore(site, archive, situation, state.journal, keys)
         try:
             with watch(f"restore {cloud.name}") as observer:
@@ -205,11 +228,15 @@ def _source(wanted: str, given: str | None) -> Generator[tuple[str, IO[bytes]]]:
             yield Path(wanted).name, local
         return
     cloud, state, fleet = connect(given)
+    first_contact(state, fleet)
     with tempfile.TemporaryFile(dir=state.folder) as file:
         with watch(f"fetch {wanted}") as observer:
             site = Site(cloud, fleet, state.vault(), observer)
-            stored = backups.stored(site) if "backup" in cloud.services else []
-            if not (found := [each for each in stored if wanted in (each.name, "latest")]):
+            stored = backups.stored(site) if "backup" in cloud.services else backups.Listing(())
+            for error in stored.unread:
+                site.note("backup", f"not listed, and may be newer: {error.message.splitlines()[-1]}", error.host)
+            if not (found := [each for each in stored.archives if wanted in (each.name, "latest")]):
+                stored.require_whole()
                 message = f"{wanted} is neither a file nor an archive of {cloud.name}"
                 raise NinesError(message, "see nines backup --list, or name the --cloud", code="BACKUP-NOT-FOUND")
             backups.fetch(site, found[-1], file)

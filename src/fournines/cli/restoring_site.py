@@ -60,7 +60,8 @@ def run(request: restoring.Request, url: str | None, *, skip_damaged: bool) -> R
     """`url`: the store, if not that of the cloud file. Raises NinesError."""
     identities, given = age.read_identities(request.key), request.cloud or os.environ.get("NINES_CLOUD")
     source = (Store.at(url) if url else Store.of(load(given))).archive(request.archive, state_root())
-    with restoring.prepared(source, identities, given, find_cloud=bool(url)) as (archive, given):
+    prepared = restoring.prepared(source, identities, given, find_cloud=bool(url), accepted=request.accept_unverified)
+    with prepared as (archive, given):
         require_configured(cloud := load(given))
         if not request.dry_run:
             with (state := State(cloud.name)).lock("restore"), watch(f"hosts of {cloud.name}") as observer:
@@ -100,7 +101,7 @@ def _restore(
                     if situation.database_up:
                         whole.unmark()
                     require_intact(archive.name, lacking)
-                keys = None if request.discard else sorted({*readers, *recipients(cloud)})
+                keys = None if request.discard else sorted({*readers, *recipients(cloud, site.vault)})
                 restored = whole.load_databases(manifest, keys)
             try:
                 running = whole.running_guests()

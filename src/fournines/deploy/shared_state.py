@@ -43,7 +43,7 @@ def publish(cloud: Cloud, state: State, fleet: Fleet, without: Collection[str] =
 
     The caller holds the lock, and has checked that the hosts were built from this vault.
     """
-    readers = recipients(cloud)
+    readers = recipients(cloud, state.vault())
     identity = snapshot.own_identity(state.vault_folder)
     # A lab exists only in its state folder, so only its backups need a copy.
     if identity is None or not (cloud.profile.operator_hosts or readers):

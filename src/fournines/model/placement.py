@@ -45,6 +45,10 @@ def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> di
     chosen = {name: choice.strategy for name, choice in spec.services.items()}
     for role, names in missing_roles(offers, roles, chosen, listed).items():
         raise SpecError(missing_role_message(role, names), code="FILE-MISSING-ROLE")
+    if profile_of(spec.provider.kind).operator_hosts:
+        for name, rule in rules.items():
+            if rule.declined_by and rule.declined_by not in spec.accept:
+                listed.setdefault(name, {})
     placed = {
         name: placement
         for name, service in sorted(offers.items())

@@ -49,6 +49,8 @@ class Scheduled(Capability):
 
     by_default: ClassVar[bool] = True
     """Runs in every cloud that has hosts of its roles. Otherwise only if the cloud file lists it under `services`."""
+    declined_by: ClassVar[str | None] = None
+    """A finding's code. On real hosts the service runs as if it were listed, unless the cloud file accepts that."""
     on_demand: ClassVar[bool] = False
     """Runs only if another service needs it, or the cloud file lists it."""
     resource_patch: ClassVar[bool] = False

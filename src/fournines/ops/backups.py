@@ -21,11 +21,13 @@ from fournines.model.cloud import Cloud
 from fournines.ops.facts import GALERA, facts
 from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
-from fournines.services.backup.options import NAME
+from fournines.services.backup.options import NAME, options
 from fournines.services.backup.service import COMMAND, TIMEOUT_S
 from fournines.services.galera.base import DatabaseFacts
 
 _REMEDY = "correct the cause, then run it again"
+_LIST_S = 300
+"""Enough for the S3 client to give up with its own error."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,13 +54,25 @@ class Stored:
         return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(self.time))
 
 
+@dataclass(frozen=True, slots=True)
+class Listing:
+    archives: Sequence[Stored]
+    """Oldest first."""
+    unread: Sequence[HostError] = ()
+    """The controllers that may have further archives, each with why it could not tell."""
+
+    def require_whole(self) -> None:
+        """Raises HostError."""
+        if self.unread:
+            raise _unreadable(self.unread)
+
+
 def controllers(cloud: Cloud) -> list[str]:
     """The hosts that take backups. Raises NinesError if the cloud has none."""
     if NAME not in cloud.services:
         raise NinesError(
             f"{cloud.name} has no backups configured",
-            "run `age-keygen -o backup.key; age-keygen -y backup.key > ~/backup-recipients`, add "
-            "`backup: {recipients_file: ~/backup-recipients}` under services, then nines apply",
+            "add `backup: {}` under services, then run nines apply --recovery-key FILE",
             code="BACKUP-NOT-CONFIGURED",
         )
     return [host.name for host in cloud.services[NAME].hosts]
@@ -97,23 +111,39 @@ def take_with(site: Site, host: str, command: Sequence[str], remedy: str, settin
     return stored
 
 
-def stored(site: Site) -> list[Stored]:
-    """All archives, oldest first. Notes controllers that cannot list theirs; raises HostError if none can."""
+def stored(site: Site) -> Listing:
+    """Raises HostError rather than return an empty listing of a store that was not read whole."""
 
     def ask(host: str) -> list[Stored] | HostError:
-        try:
-            return [Stored(host=host, **each) for each in json.loads(run(site.fleet[host], (*COMMAND, "list")))]
-        except HostError as error:
-            return error
+        with tempfile.TemporaryFile() as output:
+            try:
+                site.stream(NAME, host, (*COMMAND, "list"), _LIST_S, code="BACKUP-FAILED", remedy="", stdout=output)
+            except HostError as error:
+                return error
+            output.seek(0)
+            return [Stored(host=host, **each) for each in json.load(output)]
 
     answers = parallel(ask, controllers(site.cloud))
-    errors = [each for each in answers if isinstance(each, HostError)]
-    if len(errors) == len(answers):
-        raise errors[0]
-    for error in errors:
-        site.note(NAME, f"not listed: {error.message.splitlines()[-1]}", error.host)
+    unread = [each for each in answers if isinstance(each, HostError)]
     found = {each.name: each for answer in reversed(answers) if isinstance(answer, list) for each in answer}
-    return sorted(found.values(), key=lambda each: (each.time, each.name))
+    # All controllers see the same bucket.
+    if options(site.cloud).s3 and len(unread) < len(answers):
+        for error in unread:
+            site.note(NAME, f"not listed: {error.message.splitlines()[-1]}", error.host)
+        unread = []
+    if unread and not found:
+        raise _unreadable(unread)
+    return Listing(sorted(found.values(), key=lambda each: (each.time, each.name)), unread)
+
+
+def _unreadable(errors: Sequence[HostError]) -> HostError:
+    causes = dict.fromkeys(each.message.splitlines()[-1].removeprefix(f"{each.host}: ") for each in errors)
+    return HostError(
+        ", ".join(each.host for each in errors),
+        f"cannot list the archives: {'; '.join(causes)}",
+        "see nines status for the controllers, check the folder or bucket of services.backup, then run it again",
+        code="BACKUP-STORE-UNREADABLE",
+    )
 
 
 def fetch(site: Site, archive: Stored, file: IO[bytes]) -> None:
@@ -124,6 +154,8 @@ def fetch(site: Site, archive: Stored, file: IO[bytes]) -> None:
 
 def download(site: Site, archive: Stored, folder: Path) -> Stored:
     """Copy the archive into a folder of this machine, where it gets its name only once it is complete."""
+    if Path(archive.name).name != archive.name:
+        raise HostError(archive.host, f"{archive.name!r} is not an archive's name", _REMEDY, code="BACKUP-FAILED")
     partial = folder / f".{site.cloud.name}.partial"
     try:
         with io.FileIO(os.open(partial, os.O_CREAT | os.O_RDWR | os.O_TRUNC, 0o600), "r+") as file:

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import hashlib
 import importlib
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
 from fournines.errors import NinesError
+
+VAULT_COMMENT = "# nines vault:"
+"""In a key's file, followed by a cloud's name and the fingerprint of its vault."""
+_VAULT_LINE = re.compile(rf"^\s*{VAULT_COMMENT} (\S+) (\S+)\s*$", re.MULTILINE)
 
 
 class DecryptionError(Exception):
@@ -26,6 +31,8 @@ class Identity:
 
     key: Any
     recipient: str
+    vaults: tuple[tuple[str, str], ...] = ()
+    """(cloud, fingerprint) for each vault that the key's file names."""
 
 
 def _pyrage() -> Any:
@@ -34,6 +41,7 @@ def _pyrage() -> Any:
 
 def read_identities(path: Path) -> list[Identity]:
     """The keys in a file of `age-keygen`, or an SSH private key. Raises NinesError."""
+    text = ""
     try:
         text = path.expanduser().read_text(encoding="utf-8")
         if "PRIVATE KEY-----" in text:
@@ -48,7 +56,13 @@ def read_identities(path: Path) -> list[Identity]:
     if not keys:
         remedy = "name the file that age-keygen wrote, or an Ed25519 or RSA key of SSH without a passphrase"
         raise NinesError(f"cannot use {path}: {why}", remedy, code="BACKUP-KEY-UNUSABLE")
-    return [Identity(key, str(key.to_public())) for key in keys]
+    return [Identity(key, str(key.to_public()), tuple(_VAULT_LINE.findall(text))) for key in keys]
+
+
+def new_key() -> str:
+    """The text of a key's file, as `age-keygen` writes it."""
+    key = _pyrage().x25519.Identity.generate()
+    return f"# public key: {key.to_public()}\n{key}\n"
 
 
 def derived_seed(secret: bytes) -> bytes:

@@ -55,6 +55,14 @@ class Snapshot:
     def version(self) -> Version:
         return Version.parse(self.vault[_VERSION])
 
+    @property
+    def fingerprint(self) -> str | None:
+        """See `local_fingerprint`."""
+        return _fingerprint(self.vault)
+
+    def secret(self, name: str) -> str | None:
+        return json.loads(self.vault.get("secrets.json", b"{}")).get(name)
+
     def belongs_to(self, vault: Path) -> bool:
         """Whether that vault is an older or newer state of the same cloud."""
         both = (self.vault.get("secrets.json"), _read_vault(vault).get("secrets.json"))
@@ -99,9 +107,12 @@ def unseal(sealed: bytes, identities: Sequence[age.Identity]) -> Snapshot:
                 if member.isfile() and not name.startswith(".") and (file := tar.extractfile(member)):
                     folders[folder][name] = file.read()
         Version.parse(folders["vault"][_VERSION])
+        _fingerprint(folders["vault"])
+        if not all(isinstance(each, str) for each in json.loads(folders["vault"].get("secrets.json", b"{}")).values()):
+            raise TypeError("a secret is no text")
         files = {unquote(name): data for name, data in folders["files"].items()}
         return Snapshot(folders["vault"], folders[""]["cloud.yaml"], files)
-    except (tarfile.TarError, KeyError, ValueError, TypeError) as error:
+    except (tarfile.TarError, KeyError, ValueError, TypeError, AttributeError) as error:
         raise age.DecryptionError(f"unexpected content: {error!r}") from None
 
 
@@ -126,17 +137,26 @@ def own_identity(vault: Path) -> age.Identity | None:
 
     No host knows even its public key, so no host can forge a snapshot.
     """
-    return age.seeded_identity(_seed(vault)) if (vault / "ca.key").exists() else None
+    return age.seeded_identity(_seed(_read_vault(vault))) if (vault / "ca.key").exists() else None
+
+
+def local_fingerprint(vault: Path) -> str | None:
+    """The same for all states of a cloud, across rotations. It is no secret, but only someone who had the vault can
+    write a snapshot that has it. None: the vault has not been used."""
+    return _fingerprint(_read_vault(vault))
+
+
+def _fingerprint(files: Mapping[str, bytes]) -> str | None:
+    return hashlib.sha256(b"fournines vault\0" + _seed(files)).hexdigest() if "ca.key" in files else None
 
 
 def pin_identity(vault: Path) -> None:
     """Keep `own_identity` when the CA is replaced, so that other operators can still fetch the state."""
-    write_private(vault / _IDENTITY, _seed(vault).hex())
+    write_private(vault / _IDENTITY, _seed(_read_vault(vault)).hex())
 
 
-def _seed(vault: Path) -> bytes:
-    pinned = vault / _IDENTITY
-    return bytes.fromhex(pinned.read_text()) if pinned.exists() else age.derived_seed((vault / "ca.key").read_bytes())
+def _seed(files: Mapping[str, bytes]) -> bytes:
+    return bytes.fromhex(files[_IDENTITY].decode()) if _IDENTITY in files else age.derived_seed(files["ca.key"])
 
 
 def _read_vault(vault: Path) -> dict[str, bytes]:

@@ -126,7 +126,7 @@ def ceph(site, *command):
 
 def test_up(site):
     with shared_install(RACK, {"node3": ("node1", "node2")}):
-        up = site.json("up", timeout=3500)
+        up = site.json("up", "--recovery-key", str(RACK.state.folder / "recovery.key"), timeout=3500)
     assert [trip["ok"] for trip in up["verified"]] == [True] * 9
     site.wait_healthy(900)
     applied = site.json("apply")

@@ -36,6 +36,7 @@ def by_ssh(lab: RunningLab, tmp_path: Path) -> Path:
     file = lab.edited_file(
         tmp_path,
         ("provider: {kind: lab}\n", f"provider: {{kind: ssh, user: root, key: {ssh_key(lab.state)}}}\n"),
+        ("\nhosts:\n", "\naccept: {BACKUP-NONE: a lab}\nhosts:\n"),
         *((f"{it.name}: {{}}", f"{it.name}: {{device: /srv/disks/{it.name}}}") for it in lab.cloud.host("s1").disks),
         ("    roles: [control]\n", "    roles: [control]\n" + bmc),
     )

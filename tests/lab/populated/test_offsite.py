@@ -49,7 +49,7 @@ def site(built_lab, populated, store, key, tmp_path_factory):
     bucket = f"{{url: '{store.url}', access_key: {ACCESS}, key_file: {folder}/secret}}"
     services = f"  backup: {{recipients_file: {folder}/recipients, s3: {bucket}}}\n  offsite: {{keep: 2}}\n"
     site = RunningLab(built_lab.edited_file(folder, services=services))
-    site.nines("apply", timeout=1500)
+    site.nines("apply", "--recovery-key", str(key), timeout=1500)
     return site
 
 
@@ -173,6 +173,9 @@ def test_the_cloud_returns_on_empty_hosts_from_the_store_and_the_key(site, popul
     began = time.monotonic()
     argv = [NINES, "restore", "latest", "--from", store.url, "--key", key, "--yes", "--json"]
     environment = os.environ | {"AWS_ACCESS_KEY_ID": ACCESS, "AWS_SECRET_ACCESS_KEY": SECRET}
+    unnamed = subprocess.run(argv, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    assert error_codes(unnamed.stderr) == {"RESTORE-CLOUD-UNNAMED"}
+    argv += ["--cloud", state.cloud_file]
     with (site.file.parent / "restore.log").open("w") as log:
         restored = subprocess.run(argv, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
     assert restored.returncode == 0, (site.file.parent / "restore.log").read_text()[-6000:]

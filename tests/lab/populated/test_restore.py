@@ -40,7 +40,7 @@ IMAGE_DATA = BOOT_SECTOR * 100
 
 @pytest.fixture(scope="module")
 def key(built_lab):
-    path = built_lab.state.folder / "backup.key"
+    path = built_lab.state.folder.with_name("backup.key")
     if not path.exists():
         subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
     path.with_suffix(".pub").write_bytes(subprocess.check_output(["age-keygen", "-y", path]))
@@ -50,7 +50,7 @@ def key(built_lab):
 def with_backups(lab, folder, key, more=""):
     options = f"recipients_file: {key.with_suffix('.pub')}, {more}"
     site = RunningLab(lab.edited_file(folder, services=f"  backup: {{{options}}}\n"))
-    site.nines("apply", timeout=1500)
+    site.nines("apply", "--recovery-key", str(key), timeout=1500)
     return site
 
 
@@ -193,6 +193,9 @@ def test_new_controllers_are_restored_from_only_the_archive_and_its_key(site, ke
         for file in (state.cloud_file, state.clouds_yaml, key.with_suffix(".pub")):
             file.unlink()
         argv = [NINES, "restore", taken["copy"], "--key", key, "--yes", "--json"]
+        unnamed = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        assert error_codes(unnamed.stderr) == {"RESTORE-CLOUD-UNNAMED"}
+        argv += ["--cloud", state.cloud_file]
         restored = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         assert restored.returncode == 0, restored.stderr
     done = json.loads(restored.stdout)

@@ -31,7 +31,7 @@ networks:
   storage: {{cidr: {net}.2.0/24}}
   external: {{cidr: {net}.3.0/24, gateway: {net}.3.1, floating: [{net}.3.100, {net}.3.250]}}
 timers: {{member_start: 900}}
-accept: {{QUORUM-ONE: it starts small, QUORUM-TWO: it starts small, SPOF-HOST: it starts small}}
+accept: {{QUORUM-ONE: it starts small, QUORUM-TWO: it starts small, SPOF-HOST: it starts small, BACKUP-NONE: a test}}
 services:
   nova-compute: {{allow_emulation: true}}
   keystone: {{password_hash_rounds: 4}}

@@ -64,6 +64,7 @@ services:
   neutron-openvswitch: {config: {agent: {polling_interval: 5}}}
 
 accept:
+  BACKUP-NONE: a test of compute and network hosts
   CEPH-MIN-SIZE: a test of compute and network hosts
   CEPH-SIZE: a test of compute and network hosts
   QUORUM-ONE: a test of compute and network hosts

@@ -104,8 +104,9 @@ def test_real_hosts_get_no_guest(fake: FakeBuild, tmp_path: Path, monkeypatch: p
 @pytest.mark.parametrize(
     ("cloud", "verbs"), [("lab", ["status", "drill", "down"]), ("metal-example", ["status", "demo"])]
 )
-def test_suggested_next_commands(nines: Nines, fake: FakeBuild, cloud: str, verbs: list[str]) -> None:
-    hints = [line.split() for line in nines("up", cloud).out.partition("Next:")[2].splitlines() if line]
+def test_suggested_next_commands(nines: Nines, fake: FakeBuild, cloud: str, verbs: list[str], tmp_path: Path) -> None:
+    done = nines("up", cloud, "--recovery-key", str(tmp_path / "key"))
+    hints = [line.split() for line in done.out.partition("Next:")[2].splitlines() if line]
     assert [words[1] for words in hints if words[0].endswith("nines")] == verbs
 
 

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 from cli_result import Nines
 
-from fournines.cli import bring_up, build
+from fournines.cli import bring_up, build, recovery_key
 from fournines.model import Cloud
 from fournines.state import State
 
@@ -28,6 +28,7 @@ def built(monkeypatch: pytest.MonkeyPatch, ssh_down: None) -> list[str]:
         )
 
     monkeypatch.setattr(build, "build", fake_build)
+    monkeypatch.setattr(recovery_key, "is_missing", lambda cloud, state: False)
     monkeypatch.setattr(bring_up, "power_on_all", lambda site: [])
     monkeypatch.setattr(bring_up.hardware, "gather", lambda cloud, fleet, state: cloud)
     return seen

@@ -2,6 +2,7 @@
 
 import gzip
 import hashlib
+import hmac
 import io
 import json
 import os
@@ -18,9 +19,10 @@ from hypothesis import strategies as st
 from fournines.errors import NinesError
 from fournines.services import catalogue
 from fournines.services.backup.onhost.backup_dump import summary
-from fournines.services.backup.onhost.backup_retention import DAY_S, expired
+from fournines.services.backup.onhost.backup_retention import DAY_S, STAMP, expired
 from fournines.services.backup.onhost.backup_verify import buffer_pool
 from fournines.services.rabbitmq.service import disk_reserve
+from fournines.state import Vault
 
 
 @pytest.fixture
@@ -46,6 +48,8 @@ def test_the_archive_has_every_database_and_opens_with_the_key(job):
     assert (taken["place"], taken["sha256"]) == (str(archive), hashlib.sha256(archive.read_bytes()).hexdigest())
     with tarfile.open(fileobj=io.BytesIO(subprocess.check_output(["age", "-d", "-i", job.key, archive]))) as tar:
         members = {name: tar.extractfile(name).read() for name in tar.getnames()}
+    secret = Vault(job.folder / "vault").password("backup signature").encode()
+    assert members.pop("manifest.hmac").decode() == hmac.new(secret, members["manifest.json"], "sha256").hexdigest()
     manifest = json.loads(members.pop("manifest.json"))
     assert (manifest["format"], manifest["server"], members["state.tar.age"]) == (1, "11.8", b"sealed")
     assert manifest["sha256"] == {name: hashlib.sha256(data).hexdigest() for name, data in members.items()}
@@ -81,11 +85,21 @@ def test_only_the_first_controller_that_lives_takes_the_nightly_backup(job):
     assert new.name.endswith("-second.tar.age")
 
 
+def test_a_new_key_gets_an_archive_at_once(job):
+    job.out.mkdir()
+    (job.out / f"{job.cloud.name}-{time.strftime(STAMP, time.gmtime(time.time() - 10))}-c1.tar.age").touch()
+    keys = {"keys_file": str(job.folder / "public")}
+    assert job(f"age {job.out}", **keys).returncode == 1
+    assert "name" in json.loads(job("nightly", **keys).stdout)
+    assert job(f"age {job.out}", **keys).returncode == 0
+
+
 @pytest.mark.parametrize(
     ("fault", "cause"),
     [
         ({"dump": "echo half; echo 'Lost connection' >&2; exit 2"}, "Lost connection"),
         ({"dump": "head -c 1M /dev/urandom", "recipients": ["age1" + "q" * 58]}, "recipient"),
+        ({"recipients": []}, "--recovery-key"),
         ({}, "restore"),
     ],
 )
@@ -211,7 +225,6 @@ def test_a_buckets_url_has_the_server_the_bucket_and_a_folder(tmp_path, path, pr
 @pytest.mark.parametrize(
     ("options", "key"),
     [
-        ("{}", "recipients_file"),
         *((f"{{folder: {bad}}}", "folder") for bad in ("here", "/", "/a/../b", '"/a b%h"')),
         *((f"{{s3: {{url: '{bad}', access_key: A, key_file: /k}}}}", "url") for bad in ("s3://b", "https://s3.test")),
     ],

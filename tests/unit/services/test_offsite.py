@@ -94,7 +94,7 @@ def test_the_newest_complete_point_outlives_incomplete_ones():
 
 @pytest.mark.parametrize(
     ("changes", "text"),
-    [((), "needs services.backup"), (("services.backup={recipients_file: /r}",), "needs a bucket")],
+    [(("accept={BACKUP-NONE: a trial}",), "needs services.backup"), ((), "needs a bucket")],
 )
 def test_it_needs_archives_and_a_store(changes, text):
     assert text in str(refused("services.offsite={}", *changes))

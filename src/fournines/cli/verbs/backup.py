@@ -29,7 +29,7 @@ def backup(
 ) -> None:
     """Back up the databases, the vault and the cloud file.
 
-    Writes one archive, encrypted with age, to the folder or bucket of services.backup. The cloud keeps serving.
+    Writes one archive, signed and encrypted, to the folder or bucket of services.backup. The cloud keeps serving.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
@@ -52,10 +52,13 @@ def backup(
     backups.controllers(resolved)
     if listing:
         with watch(f"backups of {resolved.name}") as observer:
-            found = backups.stored(Site(resolved, fleet, state.vault(), observer))
+            stored = backups.stored(Site(resolved, fleet, state.vault(), observer))
+        found = stored.archives
         lines = [f"{each.name}  {each.bytes / 1e6:.1f} MB  {each.where.removesuffix(each.name)}" for each in found]
         data = {"cloud": resolved.name, "archives": [asdict(each) for each in found]}
+        data["unread"] = [each.host for each in stored.unread]
         typer.echo(json.dumps(data) if as_json else "\n".join(lines) or f"{resolved.name} has no archive")
+        stored.require_whole()
         return
     with cloud_lock(resolved, state, fleet, "backup"), watch(f"backup {resolved.name}") as observer:
         site = Site(resolved, fleet, state.vault(), observer)

@@ -24,6 +24,7 @@ def plan(
     limit: LimitOption = None,
 ) -> None:
     """Show what `apply` would change (a dry run)."""
+    from fournines.cli import recovery_key
     from fournines.cli.clouds import connect, selected
     from fournines.deploy import clouds_yaml, stages
     from fournines.deploy.limit import limited
@@ -42,6 +43,8 @@ def plan(
             typer.echo(f"limited to {len(only)} of {len(resolved.hosts)} hosts", err=True)
             wanted = limited(resolved, wanted, fleet, only)
         found = plan_of(wanted, fleet, bmc_checks(fleet, {*fleet} - only if only else ()))
+    if recovery_key.is_missing(resolved, state):
+        typer.echo(f"warning: {resolved.name} has no recovery key, so up and apply need --recovery-key FILE", err=True)
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)
     if address_warning := clouds_yaml.address_change_warning(resolved, state):

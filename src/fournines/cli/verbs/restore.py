@@ -21,7 +21,8 @@ def restore(
         ),
     ] = None,
     key: Annotated[
-        Path | None, typer.Option(metavar="FILE", help="The archive's private key, of age or SSH.", show_default=False)
+        Path | None,
+        typer.Option(metavar="FILE", help="The recovery key, or another key of age or SSH.", show_default=False),
     ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only check the archive, and tell what is lost.")] = False,
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
@@ -59,24 +60,37 @@ def restore(
     skip_damaged: Annotated[
         bool, typer.Option("--skip-damaged", help="Continue without off-site data that is damaged or missing.")
     ] = False,
+    vault: Annotated[
+        bool, typer.Option("--vault", help="Only fetch the vault from the hosts to this machine; takes no archive.")
+    ] = False,
+    accept_unverified: Annotated[
+        bool,
+        typer.Option("--accept-unverified", help="Use an archive or vault of unknown origin, which may be forged."),
+    ] = False,
 ) -> None:
-    """Restore the databases, customers' data or Ceph's monitors.
+    """Restore databases, the vault, customers' data or Ceph's monitors.
 
     By default the databases are replaced: every change since the backup is lost, and the APIs are down meanwhile.
     Running guests keep running. Also works on newly installed controllers, and from a machine that has only the archive
-    and its key.
+    and the recovery key. The archive's signature is verified before anything is written.
 
     Guests and volumes get their real hosts, states, attachments and sizes. Ends with a report of that, and of what is
     left to the operator. Idempotent, also after an interrupted run.
     """
-    from fournines.cli import restoring, restoring_monitors, restoring_project, restoring_site
+    from fournines.cli import restoring, restoring_monitors, restoring_project, restoring_site, restoring_vault
 
     whole, part = offsite or store is not None, bool(project or volume)
     if into and not part:
         raise typer.BadParameter("only with --project or --volume", param_hint="--into")
     if skip_damaged and not (whole or part):
         raise typer.BadParameter("only with --offsite, --project or --volume", param_hint="--skip-damaged")
-    if ceph_monitors:
+    if vault:
+        if archive or discard or without or removed_cell or whole or part or ceph_monitors:
+            raise typer.BadParameter("takes no archive, nor an archive's options", param_hint="--vault")
+        if key is None:
+            raise typer.BadParameter("it is required", param_hint="--key")
+        result = restoring_vault.run(cloud, key, dry_run=dry_run, accept_unverified=accept_unverified)
+    elif ceph_monitors:
         if archive or key or discard or removed_cell or whole or part:
             raise typer.BadParameter("takes no archive, nor an archive's options", param_hint="--ceph-monitors")
         result = restoring_monitors.run(cloud, without or (), dry_run=dry_run, yes=yes)
@@ -88,6 +102,8 @@ def restore(
     elif archive is None or key is None:
         raise typer.BadParameter("it is required", param_hint="--key" if archive else "ARCHIVE")
     else:
-        request = restoring.Request(archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or ())
+        request = restoring.Request(
+            archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or (), accept_unverified
+        )
         result = restoring_site.run(request, store, skip_damaged=skip_damaged) if whole else restoring.run(request)
     typer.echo(json.dumps(result.as_json()) if as_json else result.text())

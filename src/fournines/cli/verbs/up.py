@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli.options import AcceptOption, CloudArgument, CloudOption, JsonOption, WipeOption, either
+from fournines.cli.recovery_key import RecoveryKeyOption
 
 TASK = "Deploy"
 
@@ -22,11 +23,14 @@ def up(
         bool, typer.Option("--no-guest", help="Do not start the demo guest. An existing one keeps running.")
     ] = False,
     as_json: JsonOption = False,
+    recovery_key: RecoveryKeyOption = None,
 ) -> None:
     """Build the cloud and verify each API.
 
     Refuses a design for which `check` reports an unaccepted error. Starts a lab's hosts or powers real hosts on, then
     converges them as `apply` does. In a lab it also starts the `demo` guest and waits until it responds over TCP.
+
+    Real hosts get nightly backups, so their first `up` needs --recovery-key.
 
     Idempotent, also after an interrupted run. A lab that shares its Keystone builds the other regions too.
     """
@@ -35,6 +39,7 @@ def up(
     from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
+    from fournines.cli.recovery_key import require
     from fournines.cli.regions import files
     from fournines.cli.trust import first_contact
     from fournines.clients.demo import possible
@@ -69,8 +74,11 @@ def up(
         state = State(each.name)
         hosts = fleet(each, state)
         first_contact(state, hosts)
-        with cloud_lock(each, state, hosts, "up"), watch(f"up {each.name}") as observer:
-            built.append(bring_up(each, state, observer, began, guest=not no_guest, regions=clouds, accepted=problems))
+        with cloud_lock(each, state, hosts, "up"):
+            require(each, state, recovery_key)
+            with watch(f"up {each.name}") as observer:
+                done = bring_up(each, state, observer, began, guest=not no_guest, regions=clouds, accepted=problems)
+            built.append(done)
     running, *regions = built
     if as_json:
         more = {"regions": [each.as_json() for each in regions]} if regions else {}

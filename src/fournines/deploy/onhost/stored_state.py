@@ -3,6 +3,7 @@
 stored_state.py lock HOLDER          print {"holder": another run} and exit; or print {"state": base64} and hold the
                                      lock until standard input ends or stays silent for LEASE_S
 stored_state.py put VERSION BYTES    store the state, in base64 on standard input, unless that version is stored
+stored_state.py get                  print the state in base64; nothing if there is none
 """
 
 import base64
@@ -40,6 +41,10 @@ def lock(holder: str) -> None:
             pass
 
 
+def get() -> None:
+    print(base64.b64encode(STATE.read_bytes() if STATE.exists() else b"").decode())
+
+
 def put(version: str, size: str) -> None:
     sealed = base64.b64decode(sys.stdin.read(), validate=True)
     if STATE.exists() and VERSION.exists() and VERSION.read_text() == version:
@@ -53,4 +58,4 @@ def put(version: str, size: str) -> None:
 
 
 if __name__ == "__main__":
-    {"lock": lock, "put": put}[sys.argv[1]](*sys.argv[2:])
+    {"lock": lock, "get": get, "put": put}[sys.argv[1]](*sys.argv[2:])

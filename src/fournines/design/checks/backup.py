@@ -16,11 +16,11 @@ NONE = Code(
     "the cloud has no backups",
     "Galera copies a mistaken DELETE to every member, and a lost vault cannot be generated again. "
     "Without the databases, guests and volumes keep running but can no longer be managed.",
-    "Add `backup: {recipients_file: FILE, s3: {...}}` under services; see docs/recover/backup.md.",
+    "Remove BACKUP-NONE from `accept`, and run `nines apply --recovery-key FILE`; see docs/recover/backup.md.",
 )
 LOCAL = Code(
     "BACKUP-LOCAL",
-    "note",
+    "warning",
     "the backups stay on the controllers",
     f"By default the archives are in {FOLDER}. They undo a mistake, but are lost with the controllers' disks.",
     "Set services.backup.s3, or services.backup.folder to a mount; or copy them with `nines backup --to`.",

@@ -16,6 +16,7 @@ from fournines.events import Observer, silent
 from fournines.hosts import Host, lab, run
 from fournines.ops import backups
 from fournines.ops.maintain.site import Site
+from fournines.ops.restore import origin
 from fournines.ops.restore.archive import opened
 from fournines.ops.restore.run import examine, restore
 from fournines.programs import on_host
@@ -51,7 +52,8 @@ class DataLoss(Fault):
 
     def inject(self, targets: Sequence[Host]) -> None:
         site, host = self._site(silent), targets[0].name
-        settings = backup.settings(site.cloud, host, [each.recipient for each in self._identities()], _FOLDER)
+        readers = [each.recipient for each in self._identities()]
+        settings = backup.settings(site.cloud, site.vault, host, readers, _FOLDER)
         take = ("python3", "-ISc", on_host("database_backup.py"), "-", "take")
         taken = backups.take_with(site, host, take, "nothing was destroyed", settings)
         with open(self.state.folder / ARCHIVE, "wb") as file:
@@ -68,6 +70,8 @@ class DataLoss(Fault):
     def recover(self, observer: Observer) -> None:
         site, state = self._site(observer), self.state
         with open(state.folder / ARCHIVE, "rb") as file, opened(ARCHIVE, file, self._identities(), state.folder) as it:
+            if doubt := origin.of_archive(it, self._identities()).doubt:
+                raise DrillError(doubt, "restore a backup with nines restore", code="RESTORE-UNVERIFIED")
             restore(site, it, examine(site, it), state.journal, readers=None)
         apply(stages.stages(site.cloud, site.vault), site.fleet, observer, state.journal)
 

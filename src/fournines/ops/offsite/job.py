@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel
 
-from fournines.errors import NinesError
+from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
 from fournines.ops.maintain.site import Site
@@ -109,7 +109,14 @@ class Job:
         return result
 
     def points(self) -> list[Point]:
-        return [Point(**each) for each in self.run("list")]
+        """Raises HostError."""
+        try:
+            return [Point(**each) for each in self.run("list")]
+        except HostError as error:
+            cause = error.message.splitlines()[-1].removeprefix(f"{self.host}: ")
+            remedy = "check that this controller reaches the bucket of services.offsite and its key, then run it again"
+            message = f"cannot list the recovery points: {cause}"
+            raise HostError(self.host, message, remedy, code=error.code) from None
 
     def manifest(self, point: str) -> Manifest:
         return Manifest.model_validate(self.run("manifest", point))

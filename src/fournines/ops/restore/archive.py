@@ -1,4 +1,7 @@
-"""Opens a backup archive, and checks all of it before anything is restored. The format is in docs/recover/backup.md."""
+"""Opens a backup archive, and checks that it is intact. `origin.py` tells who wrote it.
+
+The format is in docs/recover/backup.md.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from pydantic import AwareDatetime, BaseModel, Field, ValidationError
 
 from fournines.errors import NinesError
 from fournines.model.spec.cells import CellName
-from fournines.services.backup.onhost.database_backup import DUMP, FORMAT, MANIFEST, STATE, cell_dump
+from fournines.services.backup.onhost.database_backup import DUMP, FORMAT, MANIFEST, SIGNATURE, STATE, cell_dump
 from fournines.state import age
 from fournines.state.snapshot import Snapshot, unseal
 
@@ -45,6 +48,9 @@ class Archive:
     """None if it has none, or one that was encrypted for other keys."""
     cells: Mapping[str, IO[bytes]] = field(default_factory=dict[str, "IO[bytes]"])
     """Cell -> the dump of its databases."""
+    manifest_text: bytes = b""
+    signature: bytes | None = None
+    """Of `manifest_text`. None if it has none."""
 
     @property
     def time(self) -> str:
@@ -67,20 +73,24 @@ def opened(name: str, file: IO[bytes], identities: Sequence[age.Identity], scrat
             with tempfile.TemporaryFile(dir=scratch) as plain:
                 age.decrypt(file, plain, identities)
                 plain.seek(0)
-                manifest, sealed = _unpack(name, plain, create)
+                manifest, text, signature, sealed = _unpack(name, plain, create)
         except age.DecryptionError as error:
             if error.wrong_key:
-                remedy = "name the private key of one of services.backup.recipients_file, as it was at that time"
+                remedy = "name the recovery key, or a key of services.backup.recipients_file, as of that time"
                 raise NinesError(f"{name} is not encrypted for this key", remedy, code="BACKUP-KEY-WRONG") from None
             raise _damaged(name, str(error)) from None
         state = None
         with contextlib.suppress(age.DecryptionError):
             state = unseal(sealed, identities) if sealed else None
-        yield Archive(name, manifest, dumps[DUMP], state, {cell: dumps[cell_dump(cell)] for cell in manifest.cells})
+        cells = {cell: dumps[cell_dump(cell)] for cell in manifest.cells}
+        yield Archive(name, manifest, dumps[DUMP], state, cells, text, signature)
 
 
-def _unpack(name: str, plain: IO[bytes], create: Callable[[str], IO[bytes]]) -> tuple[Manifest, bytes]:
-    """Copies each dump into the file that `create` gives for it. Returns the manifest and the encrypted state."""
+def _unpack(
+    name: str, plain: IO[bytes], create: Callable[[str], IO[bytes]]
+) -> tuple[Manifest, bytes, bytes | None, bytes]:
+    """Copies each dump into the file that `create` gives for it. Returns the manifest, its text, its signature
+    and the encrypted state."""
     try:
         with tarfile.open(fileobj=plain, mode="r:") as tar:
 
@@ -103,7 +113,8 @@ def _unpack(name: str, plain: IO[bytes], create: Callable[[str], IO[bytes]]) -> 
             for each in dumps:
                 shutil.copyfileobj(member(each), dump := create(each))
                 dump.flush()
-            return manifest, member(STATE).read() if STATE in manifest.sha256 else b""
+            signature = member(SIGNATURE).read() if SIGNATURE in tar.getnames() else None
+            return manifest, text, signature, member(STATE).read() if STATE in manifest.sha256 else b""
     except (tarfile.TarError, KeyError, ValidationError):
         raise _damaged(name, "it is not a backup of nines") from None
 

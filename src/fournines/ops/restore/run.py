@@ -223,7 +223,7 @@ def _lock_on(site: Site, hosts: Sequence[str], services: Sequence[str], how: str
 
 def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Iterable[str]) -> str:
     """Archive the current databases; `-` if there are none. After a failure the cloud serves as before."""
-    settings = backup.settings(site.cloud, hosts[0], readers, REPLACED)
+    settings = backup.settings(site.cloud, site.vault, hosts[0], readers, REPLACED)
     existing = {row[0] for row in sql.select(site, hosts[0], "SHOW DATABASES")}
     if not existing & {*settings["databases"]} - {"fournines"}:
         cells.save_in_place(site, REPLACED)

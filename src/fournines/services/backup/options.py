@@ -11,10 +11,12 @@ from fournines.model.cloud import Cloud
 from fournines.model.spec import fields
 from fournines.services import Options
 from fournines.services.external import HOST_PATTERN, read_text, unusable
-from fournines.state import age
+from fournines.state import Vault, age, recovery_key
 
 NAME = "backup"
 FOLDER = "/var/backups/fournines"
+SIGNING_KEY = "backup signature"
+"""The name of the vault's secret with which controllers sign archives."""
 _BUCKET_URL = re.compile(rf"(https?://{HOST_PATTERN}(?::\d{{1,5}})?)/([\w.-]+)((?:/[\w.-]+)*)/?", re.ASCII)
 
 
@@ -52,7 +54,8 @@ class Bucket(Options):
 
 class BackupOptions(Options):
     recipients_file: fields.Path | None = None
-    """Required: a file on this machine with age or SSH public keys, one a line. Each can decrypt the archives."""
+    """A file on this machine with age or SSH public keys, one a line. Each can decrypt the archives, as the recovery
+    key can."""
     folder: Annotated[str, AfterValidator(_folder)] = FOLDER
     """Where the controllers write the archives, unless `s3` is set. It may be a mount that they share."""
     s3: Bucket | None = None
@@ -70,14 +73,18 @@ def options(cloud: Cloud) -> BackupOptions:
     return BackupOptions.model_validate(cloud.services[NAME].options)
 
 
-def recipients(cloud: Cloud) -> list[str]:
-    """The public keys of the backups; none if the cloud has no backups. Raises NinesError.
+def recipients(cloud: Cloud, vault: Vault) -> list[str]:
+    """The public keys that open the backups and the state on the hosts. Raises NinesError."""
+    path = options(cloud).recipients_file if NAME in cloud.services else None
+    found = _read_recipients(path) if path else []
+    own = recovery_key.recipient(vault.folder)
+    return [*found, own] if own and own not in found else found
 
-    Anything else is refused, so that a private key that was named by mistake never reaches a host.
-    """
-    if NAME not in cloud.services:
-        return []
-    path, key, found = str(options(cloud).recipients_file), "services.backup.recipients_file", list[str]()
+
+def _read_recipients(path: str) -> list[str]:
+    """Refuses all but public keys, so that a private key that was named by mistake never reaches a host."""
+    key = "services.backup.recipients_file"
+    found: list[str] = []
     for number, line in enumerate(read_text(path, key).removeprefix("\ufeff").splitlines(), 1):
         if (words := line.split()) and not words[0].startswith("#"):
             found.append(" ".join(words[:2] if words[0].startswith("ssh-") else words))

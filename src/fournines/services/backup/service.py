@@ -1,4 +1,6 @@
-"""Nightly backups of the databases, the vault and the cloud file. Deployed only if the cloud file names `backup`.
+"""Nightly backups of the databases, the vault and the cloud file.
+
+Real hosts have them unless the cloud file accepts BACKUP-NONE; a lab only if its file names `backup`.
 
 No leader is needed: each controller takes a backup unless it finds that night's archive. So a shared folder or bucket
 gets one, from the first controller that lives, and the controllers' own disks get one each. They start in reverse
@@ -12,13 +14,13 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.protocols import ConfigError, Scheduled, Validated
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Absent, File, Resource
 from fournines.model.steps import Command, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
-from fournines.services.backup.options import NAME, BackupOptions, Bucket, options, recipients
+from fournines.services.backup.options import NAME, SIGNING_KEY, BackupOptions, Bucket, options, recipients
 from fournines.services.external import read_authority, read_password
 from fournines.services.galera.base import RESTORING
 from fournines.services.openstack.common import cell_access, database
@@ -30,6 +32,8 @@ from fournines.state import Vault
 _UNIT = "fournines-backup"
 PROGRAM = "/usr/local/lib/fournines/database_backup.py"
 _CONF = "/etc/fournines/backup.json"
+_KEYS = "/etc/fournines/backup-keys"
+"""Changes with the public keys, so its time tells which archives they all open."""
 _BUCKET_CA = "/etc/fournines/backup-ca.crt"
 COMMAND = ("/usr/bin/python3", "-I", PROGRAM, _CONF)
 """Followed by a verb of `onhost/database_backup.py`."""
@@ -41,11 +45,12 @@ _MARGIN = 256 << 20
 """Bytes that stay free above the level at which a controller ejects itself, for what others write meanwhile."""
 
 
-class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
+class Backup(Scheduled, Provisioned, Supervised, Monitored):
     """Facts: age (seconds since the start of the newest archive that this host sees; null if none); restoring."""
 
     name = NAME
     by_default = False
+    declined_by = "BACKUP-NONE"
     strategies = (LOCAL,)
     needs = (Needs("galera", "local", soft=True),)
     # The scratch server of `verify`, also with an external database.
@@ -57,20 +62,16 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return ("python3-boto3",) if options(cloud).s3 else ()
 
-    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
-        if options(cloud).recipients_file is None:
-            text = "services.backup needs recipients_file: a file with the public key that `age-keygen` prints"
-            yield ConfigError(("services", self.name), text)
-
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         chosen = options(cloud)
-        own = settings(cloud, host.name, recipients(cloud), chosen.folder)
-        own |= {"keep": chosen.keep, "hour": chosen.hour, "verify": chosen.verify}
+        own = settings(cloud, vault, host.name, recipients(cloud, vault), chosen.folder)
+        own |= {"keep": chosen.keep, "hour": chosen.hour, "verify": chosen.verify, "keys_file": _KEYS}
         authority = None
         if bucket := chosen.s3:
             own["s3"], authority = bucket_settings(bucket, "services.backup.s3", _BUCKET_CA)
         yield File(path=PROGRAM, content=on_host("database_backup.py"))
-        yield File(path=_CONF, content=json.dumps(own, indent=1) + "\n", mode=0o600, secret=bucket is not None)
+        yield File(path=_CONF, content=json.dumps(own, indent=1) + "\n", mode=0o600, secret=True)
+        yield File(path=_KEYS, content="".join(f"{each}\n" for each in own["recipients"]))
         yield File(path=_BUCKET_CA, content=authority) if authority else Absent(path=_BUCKET_CA)
         service = [
             ("ExecStart", " ".join((*COMMAND, "nightly"))),
@@ -102,7 +103,8 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
             yield StatusLine(f"the newest backup is {min(taken) / 3600:.1f} h old", code="BACKUP-AGE")
 
     def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        """Last, when all databases exist. A wrong key, folder or bucket shows now, not at night."""
+        """Last, when all databases exist. A wrong key, folder or bucket shows now, not at night, and a new
+        key has an archive at once."""
         take = 'systemctl start "$1" || { journalctl --unit "$1" --output cat --lines 8 >&2; exit 1; }'
         chosen = options(cloud)
         # A plan evaluates this while the hosts still have the previous settings.
@@ -133,10 +135,11 @@ def bucket_settings(bucket: Bucket, key: str, ca_path: str) -> tuple[dict[str, s
     return found, authority
 
 
-def settings(cloud: Cloud, host: str, readers: Iterable[str], folder: str) -> dict[str, Any]:
+def settings(cloud: Cloud, vault: Vault, host: str, readers: Iterable[str], folder: str) -> dict[str, Any]:
     """The settings of `onhost/database_backup.py` for one archive in a folder, without retention."""
     databases = ["fournines", *sorted(name for each in database.declared(cloud) for name in each.schemas)]
     found = {"cloud": cloud.name, "host": host, "folder": folder, "recipients": list(readers), "databases": databases}
+    found |= {"signing_key": vault.password(SIGNING_KEY)}
     found |= {"reserve": _MARGIN + (disk_reserve(cloud) if "rabbitmq" in cloud.services else 0)}
     cells = {
         cell: {"server": cell_access.client_options(cloud, cell), "databases": cell_access.SCHEMAS}

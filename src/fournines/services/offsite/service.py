@@ -87,7 +87,7 @@ class Offsite(Scheduled, Validated, Provisioned, Supervised, Monitored):
 
     def _settings(self, cloud: Cloud, host: Host, vault: Vault, s3: dict[str, str]) -> dict[str, Any]:
         chosen, has = self.settings, cloud.services
-        archive = backup.settings(cloud, host.name, backup_options.recipients(cloud), "")
+        archive = backup.settings(cloud, vault, host.name, backup_options.recipients(cloud, vault), "")
         gateway = "radosgw" in has and cloud.url("radosgw").removesuffix(cloud.endpoints["radosgw"].path)
         return chosen.model_dump(exclude={"s3"}) | {
             "cloud": cloud.name,

@@ -24,7 +24,8 @@ def test_archives_should_leave_the_controllers(options, found):
 
 
 def test_only_real_hosts_need_backups():
-    assert (codes(load("metal-example")), codes(load("lab"))) == (["OFFSITE-NONE", "BACKUP-NONE"], [])
+    assert (codes(load("metal-example")), codes(load("lab"))) == (["OFFSITE-NONE", "BACKUP-LOCAL"], [])
+    assert codes(edited("accept={BACKUP-NONE: a trial}")) == ["OFFSITE-NONE", "BACKUP-NONE"]
 
 
 @pytest.mark.parametrize(("host", "found"), [("s3.test", []), (edited().vip, ["OFFSITE-SAME-CLOUD"])])

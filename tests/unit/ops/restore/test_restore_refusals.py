@@ -12,6 +12,7 @@ from fournines.errors import NinesError
 from fournines.model import find_cloud, load
 from fournines.ops.restore.archive import opened
 from fournines.services import catalogue
+from fournines.services.backup.options import SIGNING_KEY
 from fournines.state import State, Vault, age, snapshot
 
 CONTACTED = (5, ["LAB-HOST-OFF"])
@@ -23,6 +24,8 @@ def job(tmp_path):
     job = BackupJob(tmp_path / "host")
     vault = Vault(job.folder / "vault")
     vault.ca(), vault.password("admin"), vault.key("keystone credential 0")
+    vault.password(SIGNING_KEY)
+    job.key.write_text(f"{job.key.read_text()}{age.VAULT_COMMENT} lab {snapshot.local_fingerprint(vault.folder)}\n")
     job.named = tmp_path / "operator/public"
     job.named.parent.mkdir()
     shutil.copy(job.folder / "public", job.named)
@@ -41,7 +44,8 @@ def restore(nines, job, *more, archive=None, key=None):
 
 def test_a_machine_with_only_the_archive_and_its_key_gets_the_vault_and_the_files(nines, job):
     shutil.rmtree(job.named.parent)
-    assert restore(nines, job) == CONTACTED
+    assert restore(nines, job) == (1, ["RESTORE-CLOUD-UNNAMED"])
+    assert restore(nines, job, "--cloud", str(State("lab").cloud_file)) == CONTACTED
     assert State("lab").vault().password("admin") == Vault(job.folder / "vault").password("admin")
     assert job.named.read_text() == (job.folder / "public").read_text()
     assert job.named.stat().st_mode & 0o777 == 0o600
@@ -101,8 +105,10 @@ def test_an_archive_without_the_state_needs_the_vault(nines, job):
     job.archive.unlink()
     job("take", cloud="lab")
     (job.archive,) = job.out.iterdir()
-    assert restore(nines, job) == restore(nines, job, "--cloud", "lab") == (1, ["RESTORE-NO-STATE"])
-    State("lab").vault().password("admin")
+    assert restore(nines, job) == (1, ["RESTORE-UNVERIFIED"])
+    for more in ((), ("--cloud", "lab")):
+        assert restore(nines, job, "--accept-unverified", *more) == (1, ["RESTORE-NO-STATE"])
+    shutil.copytree(job.folder / "vault", State("lab").vault_folder)
     assert restore(nines, job, "--cloud", "lab") == CONTACTED
 
 

@@ -4,6 +4,7 @@ Hosts cannot decrypt archives, so an empty file `ARCHIVE.FLAG` records each defe
 """
 
 import calendar
+import contextlib
 import re
 import time
 from typing import Any
@@ -13,15 +14,21 @@ from fournines.services.backup.onhost.backup_stores import Store
 STAMP = "%Y%m%dT%H%M%SZ"
 DAY_S = 86400
 UNVERIFIED = "unverified"
+_NAME = re.compile(r"([a-z][a-z0-9-]*?)-(\d{8}T\d{6}Z)-[\w.-]+\.tar\.age")
 
 
 def archives(cloud: str, sizes: "dict[str, int]") -> "list[dict[str, Any]]":
     """The cloud's archives, oldest first. The store may also hold those of other clouds."""
-    own = re.compile(rf"{re.escape(cloud)}-(\d{{8}}T\d{{6}}Z)-[\w.-]+\.tar\.age")
-    names = sorted((name[1], name[0]) for name in map(own.fullmatch, sizes) if name)
-    return [
-        {"name": name, "time": calendar.timegm(time.strptime(at, STAMP)), "bytes": sizes[name]} for at, name in names
-    ]
+    names = sorted((found[1], name) for name in sizes if (found := claimed_by_name(name)) and found[0] == cloud)
+    return [{"name": name, "time": at, "bytes": sizes[name]} for at, name in names]
+
+
+def claimed_by_name(name: str) -> "tuple[str, int] | None":
+    """The cloud and the Unix time in an archive's name; None if it is not named like one."""
+    with contextlib.suppress(ValueError):
+        if found := _NAME.fullmatch(name):
+            return found[1], calendar.timegm(time.strptime(found[2], STAMP))
+    return None
 
 
 def expired(stored: "list[dict[str, Any]]", now: int, keep: int) -> "list[str]":

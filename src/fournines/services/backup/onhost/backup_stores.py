@@ -14,6 +14,21 @@ from typing import IO, Any
 from fournines.services.backup.onhost.backup_space import HOME, require_space
 
 _LISTING = HOME / "backup-bucket.json"
+_FSTAB = Path(f"{os.environ.get('NINES_ROOT', '')}/etc/fstab")
+
+
+def _require_mounted(folder: Path) -> None:
+    """Raises OSError. The empty folder beneath a missing mount would pass for a store without archives."""
+    for line in _FSTAB.read_text(errors="replace").splitlines() if _FSTAB.exists() else ():
+        words = line.partition("#")[0].split()
+        if len(words) > 1 and words[1] != "/" and folder.is_relative_to(words[1]) and not _is_mounted(words[1]):
+            raise OSError(f"{words[1]} is not mounted")
+
+
+def _is_mounted(path: str) -> bool:
+    """Unlike `os.path.ismount`, also true of a bind mount."""
+    mounts = Path("/proc/self/mounts").read_text(errors="replace").splitlines()
+    return os.path.realpath(path) in (line.split()[1] for line in mounts)
 
 
 class Folder:
@@ -26,9 +41,14 @@ class Folder:
         return str(self._folder / name)
 
     def sizes(self) -> "dict[str, int]":
-        """Name -> bytes."""
+        """Name -> bytes. Raises OSError."""
+        _require_mounted(self._folder)
+        try:
+            paths = list(self._folder.iterdir())
+        except FileNotFoundError:
+            paths = []
         found: dict[str, int] = {}
-        for path in self._folder.iterdir() if self._folder.exists() else ():
+        for path in paths:
             # Another controller may delete it meanwhile.
             with contextlib.suppress(FileNotFoundError):
                 found[path.name] = path.stat().st_size

@@ -6,7 +6,8 @@
     database_backup.py SETTINGS list            print the cloud's archives as JSON, oldest first
     database_backup.py SETTINGS get NAME        print that archive
     database_backup.py SETTINGS age [PLACE]     print the service's facts; exit 1 without an archive, or if the settings
-                                                name another folder or bucket than PLACE
+                                                name another folder or bucket than PLACE, or its archives are older
+                                                than the keys
 
 The archive's format is in docs/recover/backup.md.
 """
@@ -14,6 +15,7 @@ The archive's format is in docs/recover/backup.md.
 import contextlib
 import fcntl
 import hashlib
+import hmac
 import io
 import json
 import os
@@ -39,6 +41,7 @@ from fournines.services.backup.onhost.database_restore import MARKER
 
 FORMAT = 1
 MANIFEST, DUMP, STATE = "manifest.json", "databases.sql.gz", "state.tar.age"
+SIGNATURE = "manifest.hmac"
 TIME = "%Y-%m-%dT%H:%M:%SZ"
 BOOT_WAIT_S = 900
 """A nightly run that was missed starts at boot, before the database does."""
@@ -75,6 +78,18 @@ def encrypt(members: "dict[str, IO[bytes]]", recipients: "list[str]", began: int
 def sha256(file: Any) -> str:
     file.seek(0)
     return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def signature_of(manifest: bytes, key: str) -> bytes:
+    return hmac.new(key.encode(), manifest, "sha256").hexdigest().encode()
+
+
+def keys_changed(settings: "dict[str, Any]") -> int:
+    """Unix time; 0 if unknown. An earlier archive does not open with a new key."""
+    with contextlib.suppress(KeyError, OSError):
+        if (changed := int(os.stat(settings["keys_file"]).st_mtime)) <= time.time():
+            return changed
+    return 0
 
 
 def cell_dump(cell: str) -> str:
@@ -147,7 +162,9 @@ def write_archive(settings: "dict[str, Any]", store: Store, server: str, verifie
         manifest |= {"time": time.strftime(TIME, time.gmtime(began)), "verified": None}
         manifest |= {"cells": list(dumps)} if cells else {}
         manifest |= {"sha256": {member: sha256(file) for member, file in members.items()}}
-        members = {MANIFEST: io.BytesIO(json.dumps(manifest).encode()), **members}
+        text = json.dumps(manifest).encode()
+        signature = signature_of(text, settings["signing_key"])
+        members = {MANIFEST: io.BytesIO(text), SIGNATURE: io.BytesIO(signature), **members}
         progress("the archive to be encrypted and stored")
         require_space(TEMPORARY, sum(file.seek(0, os.SEEK_END) for file in members.values()), reserve)
         with tempfile.TemporaryFile(dir=TEMPORARY) as sealed:
@@ -166,6 +183,8 @@ def write_archive(settings: "dict[str, Any]", store: Store, server: str, verifie
 
 def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
     store, cloud = store_of(settings), settings["cloud"]
+    if not settings["recipients"]:
+        sys.exit("there is no key to encrypt the archive for: run nines apply --recovery-key FILE")
     with open(HOME / "backup.lock", "w") as lock:
         progress("another backup to finish")
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -190,12 +209,13 @@ def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
 
 def nightly(settings: "dict[str, Any]") -> None:
     store, cloud, now = store_of(settings), settings["cloud"], int(time.time())
-    due, pause = now - (now - settings["hour"] * 3600) % DAY_S, 0.5
+    # With some slack, for the clock of the host that took it.
+    due = max(now - (now - settings["hour"] * 3600) % DAY_S - 60, keys_changed(settings))
+    pause = 0.5
     while True:
         # In this order: a lease ends after its archive has appeared.
         holder = other_holder(store, cloud, settings["host"])
-        # With some slack, for the clock of the host that took it.
-        if done := [each for each in archives(cloud, store.sizes()) if due - 60 <= each["time"] <= time.time() + 60]:
+        if done := [each for each in archives(cloud, store.sizes()) if due <= each["time"] <= time.time() + 60]:
             print(f"skipped: there is {done[-1]['name']}")
             return
         if holder is None:
@@ -215,7 +235,10 @@ def print_age(settings: "dict[str, Any]", *place: str) -> None:
     found = archives(settings["cloud"], store.known_sizes())
     age = max(0, int(time.time()) - found[-1]["time"]) if found else None
     print(json.dumps({"age": age, "restoring": os.path.exists(MARKER)}))
-    sys.exit(0 if found and {store.place("").rstrip("/")} >= {*place} else 1)
+    if not found:
+        sys.exit(1)
+    if place and (place[0] != store.place("").rstrip("/") or found[-1]["time"] < keys_changed(settings)):
+        sys.exit(1)
 
 
 def terminate(*_: object) -> None:
