@@ -59,6 +59,17 @@ def test_a_failed_job_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     assert host_facts.failed([]) == []
 
 
+@pytest.mark.parametrize(("result", "reason"), [("exit-code", "no store"), ("timeout", "timeout: no store")])
+def test_a_failed_job_gives_its_last_message(monkeypatch: pytest.MonkeyPatch, result: str, reason: str) -> None:
+    def output(*argv: str) -> str:
+        if argv[0] == "journalctl":
+            return "no store\n" if "_SYSTEMD_INVOCATION_ID=ab12" in argv else "of another run\n"
+        return f"Result={result}\nInvocationID=ab12\n" if argv[1] == "show" else "job.service loaded failed failed\n"
+
+    monkeypatch.setattr(host_facts, "_output", output)
+    assert host_facts.failed(["job.service"]) == [f"the last run of job.service failed: {reason}"]
+
+
 def test_the_write_test_leaves_no_file(tmp_path: Path) -> None:
     # The test machine's disk may really be slow or nearly full.
     assert "not writable" not in host_facts.disk(str(tmp_path))

@@ -97,9 +97,26 @@ def failed(jobs: "list[str]") -> "list[str]":
     """Jobs whose last run failed, which no health check would notice."""
     if not jobs:
         return []
-    argv = ["systemctl", "list-units", "--state=failed", "--plain", "--no-legend", *jobs]
-    result = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=5)
-    return [f"the last run of {line.split()[0]} failed" for line in result.stdout.splitlines() if line.strip()]
+    listed = _output("systemctl", "list-units", "--state=failed", "--plain", "--no-legend", *jobs)
+    units = [line.split()[0] for line in listed.splitlines() if line.strip()]
+    return [f"the last run of {unit} failed: {_reason(unit)}".removesuffix(": ") for unit in units]
+
+
+def _reason(unit: str) -> str:
+    """The last line that the failed run wrote, after systemd's result unless the job exited by itself."""
+    try:
+        shown = _output("systemctl", "show", "--property=InvocationID,Result", unit)
+        state = dict(line.split("=", 1) for line in shown.splitlines())
+        match = f"_SYSTEMD_INVOCATION_ID={state['InvocationID']}"
+        last = _output("journalctl", "--quiet", "--output=cat", "--lines=1", match)
+    except (KeyError, subprocess.TimeoutExpired):
+        return ""
+    result = "" if state.get("Result") == "exit-code" else state.get("Result", "")
+    return ": ".join(part for part in (result, " ".join(last.split())[:400]) if part)
+
+
+def _output(*argv: str) -> str:
+    return subprocess.run(argv, capture_output=True, text=True, errors="replace", check=False, timeout=5).stdout
 
 
 def main(*words: str) -> None:

@@ -161,6 +161,8 @@ class Bucket:
         )
         try:
             yield self._made
+        except (errors.EndpointConnectionError, errors.ConnectTimeoutError, errors.ReadTimeoutError) as error:
+            sys.exit(f"the store {self.place('')} is unreachable: {error}")
         except (errors.BotoCoreError, errors.ClientError, boto3.exceptions.Boto3Error) as error:
             sys.exit(f"{self.place('')}: {error}")
 
