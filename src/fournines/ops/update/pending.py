@@ -87,14 +87,18 @@ def _new_release(one: Update) -> bool:
 
 
 def status_lines(fleet: Fleet) -> list[StatusLine]:
-    """Lines for `nines status`, which reports unreachable hosts itself."""
+    """Lines for `nines status`."""
 
     def brief(host: str) -> Mapping[str, Any]:
         with contextlib.suppress(HostError, ValueError):
             return ask(fleet, host, "brief", timeout=_BRIEF_S)
         return {}
 
-    return remarks_of(dict(zip(fleet, parallel(brief, fleet), strict=True)))
+    said = dict(zip(fleet, parallel(brief, fleet), strict=True))
+    lines = remarks_of(said)
+    if unread := [host for host, each in said.items() if each.get("security") is None]:
+        lines.append(StatusLine(f"{some(unread)}: pending updates are unknown", code="UPDATES-UNKNOWN"))
+    return lines
 
 
 def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[StatusLine]:
@@ -103,7 +107,7 @@ def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[StatusLine]:
     def having(key: str) -> str:
         return some([host for host, each in said.items() if each.get(key)])
 
-    packages = some(sorted({name for each in said.values() for name in each.get("security", ())}))
+    packages = some(sorted({name for each in said.values() for name in each.get("security") or ()}))
     lines = (
         (having("security"), f"security updates of {packages}: nines update", "UPDATES-SECURITY"),
         (having("reboot"), "a reboot is pending: nines update", "UPDATES-REBOOT"),

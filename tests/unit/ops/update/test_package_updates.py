@@ -95,5 +95,5 @@ def test_an_unfinished_upgrade_is_reported_without_apt(root, monkeypatch, apt):
     (root / "apt-get").chmod(0o755)
     monkeypatch.setenv("PATH", f"{root}:{os.environ['PATH']}")
     monkeypatch.setattr(updates, "CACHE", root / "cache")
-    assert updates.brief("0.5") == {"security": [], "reboot": False, "phase": "", "upgrade": ["nova"]}
+    assert updates.brief("0.5") == {"security": None, "reboot": False, "phase": "", "upgrade": ["nova"]}
     assert not (root / "cache").exists()

@@ -242,13 +242,13 @@ def upgrading() -> "list[str]":
 
 def brief(timeout: str = "10") -> "dict[str, Any]":
     """apt needs a second or more to plan, so its result is reused until the lists or the packages change. If it is
-    slow or refuses, as in the middle of an upgrade, `security` is empty and the rest is still reported."""
+    slow or refuses, as in the middle of an upgrade, `security` is null and the rest is still reported."""
     key = [os.stat(f"{ROOT}/var/lib/{path}").st_mtime_ns for path in ("dpkg/status", "apt/lists")]
     cached: dict[str, Any] = {}
     with contextlib.suppress(OSError, ValueError):
         cached = json.loads(CACHE.read_text())
     if cached.get("key") != key:
-        cached = {"key": key, "security": []}
+        cached = {"key": key, "security": None}
         with contextlib.suppress(OSError, subprocess.TimeoutExpired, SystemExit):
             cached["security"] = [each["name"] for each in pending(float(timeout)) if each["security"]]
             CACHE.write_text(json.dumps(cached))
