@@ -45,6 +45,8 @@ def secrets(
     """Show the age of the services' secrets, or rotate them.
 
     Probes watch the APIs meanwhile. The same command continues an interrupted run.
+
+    `retire` exits 1 if an old Ceph key stays valid because guests still use it.
     """
     from fournines.cli import regions
     from fournines.cli.build import build
@@ -103,6 +105,9 @@ def secrets(
     typer.echo(
         json.dumps(data) if as_json else "\n".join([*lines(data), *([guard.summary(done.requests)] if done else [])])
     )
+    if action is Action.RETIRE and "fernet" not in chosen and data["held"]:
+        message = f"guests still use old Ceph keys, which stay valid: {', '.join(vault.generations('ceph').held)}"
+        raise NinesError(message, "move those guests, then run it again", code="SECRETS-KEY-HELD")
 
 
 def lines(data: Mapping[str, Any]) -> list[str]:

@@ -25,9 +25,12 @@ def usage(
 
     Covers guests and their traffic, volumes, snapshots, images, objects and floating IPs. Time that was not measured is
     listed, and not counted. Needs services.ceilometer.
+
+    Exit 1: time is unmeasured that a replica which did not answer may have. Run it again before you bill.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
+    from fournines.errors import NinesError
     from fournines.ops.usage import formats, merge, period
     from fournines.services.metering.ceilometer import interval
 
@@ -52,6 +55,9 @@ def usage(
             typer.echo(line, err=True)
     else:
         typer.echo(json.dumps(formats.as_json(found)) if as_json else formats.as_table(found))
+    if found.gaps and found.unreachable:
+        message = f"the report may be incomplete: {', '.join(found.unreachable)} may have the unmeasured time"
+        raise NinesError(message, "run it again once they answer; see nines status", code="USAGE-INCOMPLETE")
 
 
 def _time(text: str | None, option: str) -> int | None:
