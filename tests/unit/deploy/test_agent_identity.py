@@ -62,8 +62,9 @@ def test_real_hosts_have_an_identity_resource(tmp_path: Path) -> None:
     cloud = load(Path(__file__).parents[3] / "clouds/metal-example.yaml", catalogue())
     part = base.stage(cloud, Vault(tmp_path / "vault")).parts[0]
     external = ("203.0.113.11", 1500)
+    public = ("198.51.100.11", 1500)
     assert [each for each in part.resources if isinstance(each, Identity)] == [
-        Identity(name="ctl1", addresses=(*WANTED.addresses, external), bridged=(external[0], "br-external"))
+        Identity(name="ctl1", addresses=(*WANTED.addresses, public, external), bridged=(external[0], "br-external"))
     ]
 
 

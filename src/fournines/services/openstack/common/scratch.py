@@ -93,8 +93,9 @@ class Area:
 
 
 def packages(cloud: Cloud, service: str) -> tuple[str, ...]:
-    """What the hosts of a service with an area need."""
-    return () if all(host.container for host in cloud.services[service].hosts) else ("e2fsprogs",)
+    """What the hosts of a service with an area need. A standby region has its packages before it runs it."""
+    hosts = cloud.services[service].hosts if service in cloud.services else cloud.having("control")
+    return () if all(host.container for host in hosts) else ("e2fsprogs",)
 
 
 STAGING = Area(
