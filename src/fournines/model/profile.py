@@ -104,7 +104,6 @@ class Profile:
     """Load the upstream patches that only save CPU or memory (docs/internals/upstream-patches.md)."""
     rabbitmq_disk_free_megabytes: int | None
     """RabbitMQ's `disk_free_limit`; None: equal to the memory limit, as RabbitMQ's production checklist recommends."""
-    keystone_cache_seconds: int
     keystone_hash_rounds: int
     """bcrypt's cost."""
     internal_tls: bool = True
@@ -164,7 +163,6 @@ LAB = Profile(
     ),
     resource_patches=True,
     rabbitmq_disk_free_megabytes=200,
-    keystone_cache_seconds=600,
     keystone_hash_rounds=4,
     osd_memory_megabytes=896,
     small_ceph=True,
@@ -199,7 +197,6 @@ METAL = Profile(
     sizes=None,
     resource_patches=False,
     rabbitmq_disk_free_megabytes=None,
-    keystone_cache_seconds=60,
     keystone_hash_rounds=12,
     osd_memory_megabytes=4096,
     small_ceph=False,

@@ -1,4 +1,4 @@
-"""Read an object: the gateway and Ceph. Keystone validates the key only once in five minutes."""
+"""Read an object: the gateway and Ceph. Keystone validates the key for each gateway twice a minute."""
 
 from __future__ import annotations
 

@@ -83,8 +83,13 @@ _OSLO = (
     ),
     Rule(
         AVAILABILITY,
-        r"cache\.(enabled|backend|\w*expiration_time)|.*\.memcache\w*|(token|revoke|catalog)\.cache_time",
+        r"cache\.(enabled|backend|\w*expiration_time)|.*\.memcache\w*|catalog\.cache_time",
         "the host-local cache, and how long it may be stale",
+    ),
+    Rule(
+        AVAILABILITY,
+        r"(token|revoke|role|identity|resource|(application_)?credential)\.cache_time|.*\.token_cache_time",
+        "how soon access that was taken away ends",
     ),
     Rule(AVAILABILITY, r"keystone_authtoken\.http_\w+", "how it rides out a failover of the VIP"),
     Rule(

@@ -16,7 +16,7 @@ IDENTITY = Code(
     "note",
     "all regions depend on the one that runs Keystone",
     "Keystone and Horizon run in one region. Without the identity region, or the link to it, nobody "
-    "can log in, and the other regions' APIs stop within five minutes, when their cached tokens expire. Instance HA "
+    "can log in, and the other regions' APIs stop within 30 seconds, when their cached tokens expire. Instance HA "
     "stops too. Running guests keep their volumes and networks.",
     "Name a standby region in identity.standby, and link the sites redundantly.",
 )

@@ -2,8 +2,8 @@
 Keystone's EC2 credentials.
 
 A gateway is stateless. Its pools are created in advance, so it needs only read access to the cluster maps and no access
-to other pools. Keystone validates S3 keys (`/v3/s3tokens`) only for admins and services; the gateway's user has both
-roles in its project. RGW caches a validated key for five minutes, and a token until it expires.
+to other pools. Keystone validates S3 keys (`/v3/s3tokens`) only for admins and services; the gateway's user is a
+service. `openstack/token_caches.py` limits how long RGW caches a validated key or token.
 """
 
 from __future__ import annotations

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.resources import Directory, File, Resource
+from fournines.services.openstack.patches.onhost.keystone_gateways import GATEWAY_ROLE
 
-COMPUTE, GATEWAY = "compute-host", "s3-gateway"
+COMPUTE = "compute-host"
+GATEWAY = GATEWAY_ROLE
 _READER, _MEMBER = (f"role:{name} and project_id:%(project_id)s" for name in ("reader", "member"))
 _NEUTRON_READS = {
     "get_floatingip": _READER,
@@ -24,6 +26,7 @@ _NEUTRON_READS = {
 }
 """Rule -> whom upstream allows besides administrators. Without them Neutron returns no error, but omits the data."""
 _OTHER_ADMIN = f"is_admin:True and not role:{COMPUTE} or role:admin and is_admin_project:True"
+_PROJECT_READERS = f"rule:admin_required or role:{GATEWAY} or role:reader and system_scope:all"
 POLICIES: Mapping[str, Mapping[str, str]] = {
     "neutron": {
         **{name: f"rule:admin_only or role:{COMPUTE} or {others}" for name, others in _NEUTRON_READS.items()},
@@ -38,10 +41,16 @@ POLICIES: Mapping[str, Mapping[str, str]] = {
         "xena_system_admin_or_project_reader": f"role:admin or role:{COMPUTE} or {_READER}",
         "xena_system_admin_or_project_member": f"role:admin or role:{COMPUTE} or {_MEMBER}",
     },
-    # The gateway needs an S3 key's secret to verify chunked uploads, and to cache the key.
     "keystone": {
+        # The gateway needs an S3 key's secret to verify chunked uploads, and to cache the key.
         "identity:ec2_get_credential": f"rule:admin_required or role:{GATEWAY} or role:reader and system_scope:all"
-        " or user_id:%(target.credential.user_id)s"
+        " or user_id:%(target.credential.user_id)s",
+        # This call turns such a secret into its owner's token. Only Heat needs it.
+        "identity:ec2tokens_validate": f"rule:service_or_admin and not role:{GATEWAY} and not role:{COMPUTE}",
+        # The gateway suspends the buckets of projects that are disabled or deleted.
+        "identity:list_projects": f"{_PROJECT_READERS} or role:reader and domain_id:%(target.domain_id)s",
+        "identity:get_project": f"{_PROJECT_READERS} or role:reader and domain_id:%(target.project.domain_id)s"
+        " or project_id:%(target.project.id)s",
     },
 }
 

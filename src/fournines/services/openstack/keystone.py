@@ -23,6 +23,7 @@ from fournines.services.openstack import (
     keystone_catalog,
     keystone_exemptions,
     keystone_keys,
+    token_caches,
 )
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
@@ -54,8 +55,6 @@ _PURGE = f"keystone-manage trust_flush && {delete_orphans(_CONF, 'trust_role', '
 
 _OSLO = ("keystone", *(f"oslo.{lib}" for lib in ("cache", "db", "log", "messaging", "middleware", "policy")))
 
-_CACHE_S = 60
-"""The longest that a controller which missed an invalidation accepts a revoked token or serves an old catalogue."""
 _REGION_ID_S = 600
 """Every cache key contains the ID of its cache region, and a new ID invalidates the whole region. After a partition,
 controllers may have different IDs and cannot invalidate each other's entries, for at most this long."""
@@ -69,9 +68,8 @@ class KeystoneOptions(Options):
     token_expiration_seconds: PositiveInt = 3600
     """Lifetime of a token."""
     cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
-    """Lifetime of Keystone's cache entries, 600 at most. Controllers invalidate each other's entries immediately; one
-    that misses an invalidation serves stale data, such as a removed role, for this long. Default 60; 600 in a lab,
-    where refilling the cache each minute takes CPU from other hosts."""
+    """Shortens the lifetime of Keystone's cache entries: 5 seconds for tokens, 10 for roles, 60 for the catalogue and
+    20 for the rest. It lengthens none, so that access which was taken away ends within a minute."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
     domains: identity.Domains = Field(default_factory=dict[str, identity.Domain])
@@ -221,14 +219,13 @@ def _threads(cloud: Cloud, options: KeystoneOptions) -> int:
 def _config(
     cloud: Cloud, vault: Vault, options: KeystoneOptions, keep: int
 ) -> dict[str, dict[str, str | int | bool | float]]:
-    cache_s = options.cache_seconds or cloud.profile.keystone_cache_seconds
-    short_cache_s = min(cache_s, _CACHE_S)
+    cache_s = token_caches.keystone_seconds(options.cache_seconds)
     two_urls = cloud.internal_name or cloud.public_url("keystone") != cloud.url("keystone")
     return {
         # With more URLs than that of the internal VIP, Keystone builds its links from the request's Host header.
         "DEFAULT": {"use_stderr": True, **({} if two_urls else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
         "database": {**database.oslo_options(cloud, vault, "keystone")},
-        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},
+        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": cache_s["token"]},
         "fernet_tokens": {"key_repository": keystone_keys.FERNET_KEYS, "max_active_keys": keep + 1},
         # The two steps of an MFA login may reach different controllers.
         "fernet_receipts": {"key_repository": keystone_keys.FERNET_KEYS, "max_active_keys": keep + 1},
@@ -238,6 +235,7 @@ def _config(
             "password_hash_rounds": options.password_hash_rounds or cloud.profile.keystone_hash_rounds,
             # bcrypt's limit. With a higher one, every login logs a truncation warning.
             "max_password_length": 72,
+            "cache_time": cache_s["identity"],
             **identity.identity_options(options.domains),
         },
         **identity.lockout_sections(options.lockout),
@@ -248,12 +246,10 @@ def _config(
             "memcache_dead_retry": CACHE_DEAD_S,
             "memcache_socket_timeout": 1.0,
             "memcache_pool_connection_get_timeout": 2,
-            "expiration_time": cache_s,
+            "expiration_time": cache_s["cache"],
             "backend_expiration_time": _REGION_ID_S,
         },
-        # Upstream's default is an hour, during which a controller that missed the invalidation accepts a revoked token.
-        "revoke": {"cache_time": short_cache_s},
-        "catalog": {"cache_time": short_cache_s},
+        **{section: {"cache_time": cache_s[section]} for section in ("revoke", "role", "catalog")},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_messaging_notifications": {"driver": "noop"},
     }

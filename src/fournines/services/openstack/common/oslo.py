@@ -8,6 +8,7 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.services.failover.disk import disk_of
+from fournines.services.openstack import token_caches
 from fournines.services.rabbitmq import accounts, streams
 from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
@@ -148,6 +149,7 @@ def auth_token(cloud: Cloud, vault: Vault, user: str) -> Options:
         "service_type": _OFFICIAL_TYPES.get(kind, kind),
         "www_authenticate_uri": cloud.public_url("keystone"),
         "memcached_servers": MEMCACHED,
+        "token_cache_time": token_caches.CLIENT_S,
         "memcache_pool_dead_retry": CACHE_DEAD_S,
         "memcache_pool_socket_timeout": 1,
         "service_token_roles_required": True,

@@ -1,9 +1,11 @@
-"""Keystone's WSGI script, with what it needs to run in several threads, and two checks that it omits."""
+"""Keystone's WSGI script, with what it needs to run in several threads, and the checks that it omits."""
 
 from importlib import import_module
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.keystone_gateways import expiring_soon, no_administrator
 from fournines.services.openstack.patches.onhost.keystone_token import isolate_token
+from fournines.services.openstack.patches.onhost.keystone_totp import second_factor_only
 
 
 def _check_rules(user: Any) -> None:
@@ -44,3 +46,11 @@ _enforcer.RBACEnforcer()._enforcer.load_rules()
 _users: Any = import_module("keystone.identity.core").Manager
 _users.create_user, _users.update_user = _checked(_users.create_user, 1), _checked(_users.update_user, 2)
 _users.shadow_federated_user = _only_enabled(_users.shadow_federated_user)
+_logins: Any = import_module("keystone.api._shared.authentication")
+_logins.authenticate = second_factor_only(_logins.authenticate)
+_tokens: Any = import_module("keystone.api.auth").AuthTokenResource
+_tokens.get = expiring_soon(_tokens.get)
+_s3: Any = import_module("keystone.api.s3tokens").S3Resource
+_s3.post = expiring_soon(_s3.post)
+_ec2: Any = import_module("keystone.api.ec2tokens").EC2TokensResource
+_ec2.handle_authenticate = no_administrator(_ec2.handle_authenticate)
