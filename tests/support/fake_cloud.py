@@ -42,6 +42,7 @@ SERVER = "d8e02d56-57a8-4d21-a5f4-3a0f0b0e8a55"
 """The id of the demo guest."""
 FIXED = "192.168.172.17"
 """The demo guest's fixed IP."""
+MEMBER = "fournines-member"
 SECRET = "a-secret-of-an-s3-key"
 
 LISTS = {
@@ -343,6 +344,7 @@ class FakeCloud:
 
     async def _token(self, request: web.Request) -> web.Response:
         user = (await request.json())["auth"]["identity"]["password"]["user"]
+        name = user["name"]
         if user["password"] != self.password:
             return web.json_response({"error": {"code": 401}}, status=401)
         token = uuid.uuid4().hex
@@ -351,8 +353,9 @@ class FakeCloud:
         issued = dt.datetime.now(dt.UTC)
         times = {"issued_at": issued, "expires_at": issued + dt.timedelta(seconds=self.token_life_s)}
         body = {
-            "user": {"id": "u1", "name": user["name"]},
-            "project": {"id": "p1", "name": "admin"},
+            "user": {"id": MEMBER if name == MEMBER else "u1", "name": name},
+            "project": {"id": "p1", "name": MEMBER if name == MEMBER else "admin"},
+            "roles": [{"name": "admin" if name == "admin" else "member"}],
             **{key: f"{when:%Y-%m-%dT%H:%M:%S.%fZ}" for key, when in times.items()},
         }
         return web.json_response({"token": body}, status=201, headers={"X-Subject-Token": token})
@@ -434,7 +437,7 @@ class FakeCloud:
         made = {"id": uuid.uuid4().hex} | (body[key] if key else body)
         made["id"] = made.get("uuid", made["id"])
         if made.get("type") == "ec2":
-            blob = json.loads(made["blob"])
+            blob = json.loads(made["blob"]) | {"user": made["user_id"]}
             known = self.keys.setdefault(hashlib.sha256(blob["access"].encode()).hexdigest(), blob)
             return web.json_response({key: made}, status=status if known is blob else 409)
         self.tables.add(probe, made["id"], made.get("name", ""), made.get("type", ""))

@@ -36,7 +36,7 @@ def ready(api: Api, probes: Iterable[Probe]) -> int:
                 (await ask(session, "PUT", path(probe.fetches), content(probe.fetches))).want(200)
         return removed
 
-    return as_client(api, make, "prepare the probes' bucket") if users else 0
+    return as_client(api.as_member(), make, "prepare the probes' bucket") if users else 0
 
 
 def remove(api: Api, probes: Iterable[Probe]) -> int:
@@ -50,7 +50,7 @@ def remove(api: Api, probes: Iterable[Probe]) -> int:
         return removed
 
     users = any(probe.stores or probe.fetches for probe in probes)
-    return as_client(api, delete, "remove the probes' bucket") if users else 0
+    return as_client(api.as_member(), delete, "remove the probes' bucket") if users else 0
 
 
 def lost(api: Api, keys: Collection[str]) -> Mapping[str, str]:
@@ -65,7 +65,7 @@ def lost(api: Api, keys: Collection[str]) -> Mapping[str, str]:
 
         return {key: bad for key, bad in (await _each(defect, keys)).items() if bad}
 
-    return as_client(api, read, "read the probes' objects back") if keys else {}
+    return as_client(api.as_member(), read, "read the probes' objects back") if keys else {}
 
 
 async def _key(session: Session) -> None:

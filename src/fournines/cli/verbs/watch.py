@@ -63,6 +63,7 @@ def watch(
     Exit 0: stopped by SIGINT or SIGTERM. 1: the credentials of --os-cloud were rejected. 7: the prober died.
     """
     from fournines.cli.clouds import load
+    from fournines.clients.prober.selection import with_member
     from fournines.hosts.fleet import fleet
     from fournines.ops import backups, certs
     from fournines.ops.watch.canaries import prepared
@@ -88,6 +89,8 @@ def watch(
         raise typer.BadParameter("give 10 to 3600 seconds, or 0 for no checks", param_hint="--inspect-every")
     state = State(resolved.name)
     endpoints = discover(str(os_cloud)) if isinstance(resolved, OsCloud) else api(resolved, state)
+    if s3 and not isinstance(resolved, OsCloud):
+        endpoints = with_member(endpoints, resolved, state.vault())
     endpoints, canaries = prepared(endpoints, listen, writes=writes, s3=s3, guest=canary)
     run = partial(watch, resolved, endpoints, address, speed, _log, canaries=canaries)
     if isinstance(resolved, OsCloud):

@@ -15,7 +15,7 @@ from fournines.clients.demo.guest.status import GuestStatus
 from fournines.clients.demo.retry import ANSWER_S, BOUND, Retry
 from fournines.clients.start import external as external_network
 from fournines.clients.verify.client import Client, TripError, clients, failures
-from fournines.clients.verify.s3 import keys, new_key, s3
+from fournines.clients.verify.s3 import with_temporary_key
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import timeout_factor
@@ -184,8 +184,8 @@ class _Builder:
         return found.floating_ip_address, found.fixed_ip_address
 
     def _bucket(self) -> str:
-        _, access, secret = next(iter(keys(self.at, DEMO)), None) or new_key(self.at, DEMO)
-        s3(self.at, "radosgw", access, secret).create_bucket(Bucket=DEMO)
+        with with_temporary_key(self.at, DEMO) as client:
+            client.create_bucket(Bucket=DEMO)
         return DEMO
 
     def _server(self, flavor: str, volume: str, port: str) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 from fournines.clients.demo import balancer
 from fournines.clients.demo.retry import ANSWER_S, BOUND
 from fournines.clients.verify.client import Client, clients, failures
-from fournines.clients.verify.s3 import keys, remove_bucket, s3
+from fournines.clients.verify.s3 import remove_bucket, with_temporary_key
 from fournines.errors import WaitError
 from fournines.events import Event, Observer
 from fournines.model.cloud import Cloud
@@ -108,6 +108,6 @@ def _images(at: Client) -> None:
 
 
 def _bucket(at: Client) -> None:
-    for credential, access, secret in keys(at, DEMO):
-        remove_bucket(s3(at, "radosgw", access, secret), DEMO)
-        at.sdk.identity.delete_credential(credential)
+    if "radosgw" in at.cloud.services:
+        with with_temporary_key(at, DEMO) as client:
+            remove_bucket(client, DEMO)

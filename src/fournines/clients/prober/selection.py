@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from typing import TypeVar
@@ -17,6 +18,7 @@ from fournines.model.cloud import Cloud
 from fournines.model.names import PROBE_PREFIX
 from fournines.model.regions import by_address
 from fournines.services.bind import service as bind
+from fournines.services.ceph import s3_member
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
@@ -57,9 +59,19 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
 
 
 def api_of(cloud: Cloud, vault: Vault) -> Api:
-    """The endpoints and admin credentials for probes, including an S3 key."""
-    access = f"{PROBE_PREFIX}-{cloud.name}" if cloud.joined else PROBE_PREFIX
-    return replace(admin_of(cloud, vault), access=access, secret=vault.password("s3 key of probes"))
+    """The endpoints and admin credentials for probes, and the S3 key of a plain member."""
+    secret = vault.password("s3 key of probes")
+    # Access keys are unique in Keystone. No other region has this one, and no customer can take it in advance.
+    access = f"{PROBE_PREFIX}-{hashlib.sha256(f'{cloud.name} {secret}'.encode()).hexdigest()[:16]}"
+    return replace(with_member(admin_of(cloud, vault), cloud, vault), access=access, secret=secret)
+
+
+def with_member(api: Api, cloud: Cloud, vault: Vault) -> Api:
+    """Adds the user who owns S3 keys."""
+    if "radosgw" not in cloud.services:
+        return api
+    name, password = s3_member.login(cloud, vault)
+    return replace(api, member=name, member_password=password)
 
 
 def admin_of(cloud: Cloud, vault: Vault) -> Api:

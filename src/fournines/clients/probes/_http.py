@@ -10,7 +10,7 @@ import json
 import math
 import ssl
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self, cast
@@ -56,8 +56,11 @@ class Api:
     project: str
     domain: str = "Default"
     region: str = "RegionOne"
+    member: str = ""
+    """The owner of the S3 key, in a project of the same name. Default: `username`."""
+    member_password: str = field(default="", repr=False)
     access: str = ""
-    """The access key id of the user's S3 key in that project."""
+    """The access key id of the S3 key."""
     secret: str = field(default="", repr=False)
     guest: str = ""
     """The id of the demo guest, if there is one."""
@@ -77,6 +80,12 @@ class Api:
     """The name of the resources of `clients/canaries/`."""
     canary_guest: str = ""
     """ADDRESS:PORT."""
+
+    def as_member(self) -> Api:
+        """The login of the S3 key's owner."""
+        if not self.member:
+            return self
+        return replace(self, username=self.member, project=self.member, password=self.member_password, vaults=())
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,6 +177,7 @@ class Token:
     """Id of the project."""
     life_s: float = _LIFE_S
     """Seconds from issue to expiry."""
+    roles: tuple[str, ...] = ()
 
 
 def _life_s(token: Mapping[str, Any]) -> float:
@@ -292,7 +302,8 @@ class Session:
             raise ProbeError("body", "no token, or one without a user or project")
         if not api.auth and (seen.get("name"), project.get("name")) != (api.username, api.project):
             raise ProbeError("body", f"a token for {seen.get('name')} in {project.get('name')}")
-        return Token(token_id, str(seen["id"]), str(project["id"]), _life_s(token))
+        roles = tuple(str(role["name"]) for role in token.get("roles", ()))
+        return Token(token_id, str(seen["id"]), str(project["id"]), _life_s(token), roles)
 
     async def _log_in(self, password: str) -> Answer:
         domain = {"name": self.api.domain}

@@ -7,13 +7,14 @@ import importlib
 import logging
 import time
 import warnings
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Generator, Iterable
 from dataclasses import dataclass
 from typing import Any
 
 from fournines.model.cloud import Cloud
 from fournines.model.regions import by_address
 from fournines.polling import Pacer
+from fournines.services.ceph import s3_member
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
 from fournines.state.admin_password import alternatives, vaults
@@ -42,6 +43,16 @@ class Client:
     """The deadline for all requests, on CLOCK_MONOTONIC."""
     one_request: float
     """The connect and read timeout of one request, in seconds."""
+    member: Callable[[], Client] | None = None
+    """Logs in as a plain member."""
+
+    @contextlib.contextmanager
+    def as_member(self) -> Generator[Client]:
+        """A client for S3 and Swift, whose servers must see neither a token nor a key of an administrator."""
+        if self.member is None:
+            raise TripError("this client has no member's login")
+        with contextlib.closing(self.member()) as client:
+            yield client
 
     def close(self) -> None:
         """Close the connections of all clients that share this login. Otherwise the SDK holds them until the process
@@ -140,6 +151,7 @@ def clients(
         http=http,
         until=until,
         one_request=one_request,
+        member=lambda: clients(cloud, vault, until, one_request, s3_member.login(cloud, vault))(),
     )
 
 

@@ -1,4 +1,4 @@
-"""RADOS Gateway: an S3 key from Keystone; a bucket and an object by S3, the same object by Swift."""
+"""RADOS Gateway, as a plain member: an S3 key from Keystone; a bucket and an object by S3, the same object by Swift."""
 
 from __future__ import annotations
 
@@ -16,11 +16,16 @@ class Radosgw(Trip):
     name = "radosgw"
 
     def clean(self, at: Client) -> None:
-        for credential, access, secret in keys(at, NAME):
-            remove_bucket(s3(at, self.name, access, secret), NAME)
-            at.sdk.identity.delete_credential(credential)
+        with at.as_member() as member:
+            for credential, access, secret in keys(member, NAME):
+                remove_bucket(s3(member, self.name, access, secret), NAME)
+                member.sdk.identity.delete_credential(credential)
 
     def go(self, at: Client) -> str:
+        with at.as_member() as member:
+            return self._go(member)
+
+    def _go(self, at: Client) -> str:
         data = os.urandom(_BYTES)
         key, access, secret = new_key(at, NAME)
         client = s3(at, self.name, access, secret)

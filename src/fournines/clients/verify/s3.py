@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import json
 import os
 import secrets
 import time
+from collections.abc import Generator
 from typing import Any
 
 from fournines.clients.verify.client import Client, regional
@@ -64,6 +66,17 @@ def keys(at: Client, prefix: str) -> list[tuple[Any, str, str]]:
     known = at.sdk.identity.credentials(type="ec2", user_id=at.sdk.current_user_id)
     blobs: list[tuple[Any, dict[str, str]]] = [(each, json.loads(each.blob)) for each in known]
     return [(each, blob["access"], blob["secret"]) for each, blob in blobs if blob["access"].startswith(prefix)]
+
+
+@contextlib.contextmanager
+def with_temporary_key(at: Client, prefix: str) -> Generator[Any]:
+    """An S3 client. Its key is deleted afterwards, with those that killed runs have left."""
+    _, access, secret = new_key(at, prefix)
+    try:
+        yield s3(at, "radosgw", access, secret)
+    finally:
+        for credential, _, _ in keys(at, prefix):
+            at.sdk.identity.delete_credential(credential)
 
 
 def buckets(client: Any) -> list[str]:

@@ -25,7 +25,7 @@ def prepared(api: Api, watcher: str, *, writes: bool, s3: bool, guest: str | Non
         if flag and service not in api.endpoints:
             raise NinesError(f"{flag}: the cloud has no {service}", "omit it", code="WATCH-PROBE-UNSUPPORTED")
     if s3:
-        access, secret = as_client(api, _s3_key, "get an S3 key")
+        access, secret = as_client(api.as_member(), _s3_key, "get an S3 key")
         api = replace(api, access=access, secret=secret)
     if guest:
         api = replace(api, canary_guest=as_client(api, lambda session: _address(session, guest), "find the canary"))
@@ -35,6 +35,12 @@ def prepared(api: Api, watcher: str, *, writes: bool, s3: bool, guest: str | Non
 
 async def _s3_key(session: Session) -> tuple[str, str]:
     """One of the user's, or a new one. Not that of drills, which delete it."""
+    if "admin" in session.token.roles:
+        raise NinesError(
+            "--s3: the account has the role admin, and storage hosts can read an S3 key's secret",
+            "give --os-cloud a plain member, or omit --s3",
+            code="WATCH-S3-ADMIN",
+        )
     path, project = f"/v3/users/{session.token.user}/credentials/OS-EC2", session.token.project
     for key in await listed(session, "keystone", path, "credentials"):
         if key["tenant_id"] == project and not key["access"].startswith(PROBE_PREFIX):

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from fake_cloud import SECRET, FakeCloud
+from fake_cloud import MEMBER, SECRET, FakeCloud
 
 from fournines.clients.probes import Session, api_probe, catalogue
 from fournines.clients.verify.client import failures
@@ -18,9 +18,10 @@ from fournines.clients.verify.s3 import s3
 from fournines.drills import objects
 from fournines.drills.audits import Evidence
 from fournines.drills.audits import catalogue as audits
-from fournines.errors import DrillError
+from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Endpoint
 from fournines.model.names import PROBE_PREFIX
+from fournines.ops.watch import canaries
 
 S3_PROBES = [catalogue()["s3-get"], catalogue()["s3-put"]]
 
@@ -52,6 +53,17 @@ def test_objects_are_set_up_found_and_removed(keystone: FakeCloud) -> None:
     with pytest.raises(DrillError, match=r"bucket.*status 503") as caught:
         objects.ready(api, S3_PROBES)
     assert caught.value.code == "PROBE-REQUEST-FAILED"
+
+
+def test_the_key_belongs_to_a_plain_member(keystone: FakeCloud) -> None:
+    objects.ready(keystone.api(member=MEMBER, member_password=keystone.password), S3_PROBES)
+    assert [key["user"] for key in keystone.keys.values()] == [MEMBER]
+
+
+def test_watch_gives_an_administrator_no_key(keystone: FakeCloud) -> None:
+    with pytest.raises(NinesError) as caught:
+        canaries.prepared(keystone.api(), "watcher", writes=False, s3=True, guest=None)
+    assert (caught.value.code, keystone.keys) == ("WATCH-S3-ADMIN", {})
 
 
 def test_another_key_is_refused(keystone: FakeCloud) -> None:

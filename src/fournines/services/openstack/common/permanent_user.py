@@ -17,7 +17,9 @@ class PermanentUser:
     purpose: str
     """The start of its description. The rest names the password that it has."""
     project: str | None = None
-    """The project in which it has the role `reader`."""
+    """The project in which it has `role`."""
+    role: str = "reader"
+    program: str = "keystone_user.py"
 
     def generation(self, cloud: Cloud, vault: Vault) -> str:
         """The password's name: that of the oldest valid generation, so it changes in a rotation's last phase."""
@@ -34,13 +36,16 @@ class PermanentUser:
             "SELECT count(*) FROM keystone.user u JOIN keystone.local_user l ON l.user_id = u.id WHERE"
             f" (l.domain_id, l.name, JSON_VALUE(u.extra, '$.description')) = ('default', '{user}', '{description}')"
         )
+        if self.project:
+            query += " AND u.id IN (SELECT actor_id FROM keystone.assignment)"
         found = admin_steps.identity_step(
             cloud,
             vault,
             name=f"set up the user {user}",
             done=database.sql(f"the user {user} and its password", query, "1"),
-            program="keystone_user.py",
+            program=self.program,
             project=self.project,
+            role=self.role,
             user=user,
             user_password=self.password(cloud, vault),
             description=description,
