@@ -77,6 +77,23 @@ def test_every_controller_requires_both_factors_and_accepts_the_receipt_of_anoth
         assert log_in(lab, first, user, password=PASSWORD, totp=passcode())[0] == 201
 
 
+@pytest.mark.parametrize("rules", [[], [["totp"]], [["password", "totp"]]])
+def test_a_code_alone_gets_neither_a_token_nor_a_receipt(lab: RunningLab, sdk: Any, user: Any, rules: Any) -> None:
+    assert sdk.identity.patch(f"/users/{user.id}", json={"user": {"options": {"multi_factor_auth_rules": rules}}}).ok
+    assert log_in(lab, "c1", user, totp=passcode()) == [401, None]
+    assert log_in(lab, "c1", user, totp=passcode(), password=PASSWORD)[0] == 201
+
+
+def test_five_wrong_codes_stop_guessing_at_every_controller(lab: RunningLab, user: Any) -> None:
+    for _ in range(6):
+        assert log_in(lab, "c1", user, totp=passcode(age_s=600), password="wrong")[0] == 401
+    for _ in range(5):
+        assert log_in(lab, "c1", user, password=PASSWORD, totp=passcode())[0] == 201
+        assert log_in(lab, "c1", user, password=PASSWORD, totp=passcode(age_s=600))[0] == 401
+    for host in lab.cloud.services["keystone"].hosts:
+        assert log_in(lab, host.name, user, password=PASSWORD, totp=passcode())[0] == 401
+
+
 def test_horizon_asks_for_the_code_after_the_password(lab: RunningLab, user: Any) -> None:
     base = f"https://{lab.cloud.vip}"
     with requests.Session() as session:

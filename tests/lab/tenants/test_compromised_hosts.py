@@ -16,7 +16,7 @@ from fournines.services.tls import authority_file
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 ADMINISTRATORS_ONLY = {
-    "identity": ("/users", "/projects", "/role_assignments"),
+    "identity": ("/users", "/role_assignments"),
     "compute": ("/os-services", "/servers?all_tenants=1"),
     "block-storage": ("/os-services", "/os-hosts"),
 }
@@ -78,6 +78,7 @@ def test_its_account_is_no_administrator(host, request):
     assert "admin" not in account.auth.get_access(account).role_names
     for kind, paths in ADMINISTRATORS_ONLY.items():
         assert {path: call(account, kind, path).status_code for path in paths} == dict.fromkeys(paths, 403)
+    assert call(account, "identity", "/projects").status_code == (200 if host == "storage_host" else 403)
     assert call(account, "identity", "/credentials").json()["credentials"] == []
     assert call(account, "network", "/v2.0/agents").json()["agents"] == []
 

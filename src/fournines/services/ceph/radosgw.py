@@ -21,13 +21,13 @@ from fournines.model.spec.fields import public_name
 from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.services import Options
-from fournines.services.ceph import bucket_domain, pools, presigned_urls, sse_kms
+from fournines.services.ceph import bucket_domain, pools, presigned_urls, s3_member, sse_kms, suspension
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack import host_roles, keystone_keys
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
-from fournines.services.protocols import Drainable, Monitored, Overridable, Provisioned
+from fournines.services.protocols import Drainable, Monitored, Overridable, Provisioned, Supervised
 from fournines.services.render import ini, restart_after, server_unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -54,7 +54,7 @@ class RadosgwOptions(Options):
     """Serves buckets as `BUCKET.DOMAIN` too. It and `*.DOMAIN` must resolve to the VIP. Usually `public.name`."""
 
 
-class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Monitored, Drainable):
+class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Monitored, Supervised, Drainable):
     """Facts: requests (since the daemon started), failed (of those), active (in progress)."""
 
     name = "radosgw"
@@ -95,7 +95,8 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
     config_files = (_CONF,)
     # Generated from a SysV init script on every host that has the package.
     masked = ("radosgw.service",)
-    log_units = (UNIT,)
+    log_units = (UNIT, suspension.UNIT)
+    helpers = (suspension.UNIT,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.client_files(cloud, host, vault, _user(host), "ceph")
@@ -114,6 +115,15 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
         for marker in keystone_keys.restart_markers(vault):
             yield marker
             secrets = (*secrets, marker.path)
+        accounts = {
+            "keystone": cloud.url("keystone"),
+            "user": logins.name(regional(cloud, self.name)),
+            "password_file": logins.name(_PASSWORD),
+            "ca": api_authority_file(cloud),
+            "ceph_conf": _CONF,
+            "ceph_user": f"client.{ceph.login(cloud, vault, _user(host))}",
+        }
+        yield from suspension.resources(accounts, ceph.keyring_of(vault, _user(host)))
         yield Unit(name=UNIT, reads=(_CONF, *secrets, api_authority_file(cloud), _UNIT))
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
@@ -141,6 +151,7 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
         if len(cloud.services[self.name].hosts) == 1:
             impact = "outage: S3 and Swift requests fail until the gateway is back"
         yield Disruption(units=(UNIT,), impact=impact)
+        yield Disruption(units=self.helpers, impact="")
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command.piped("radosgw_facts.py", _SOCKET, awaits="the gateway's counters", timeout=7)
@@ -152,6 +163,7 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
         yield ceph.provide(cloud, vault, self.name, pools=pools.RADOSGW, users=users)
         yield _zone(hosts[0], ceph.login(cloud, vault, _user(hosts[0])))
         yield admin_steps.role(cloud, vault, _RESELLER)
+        yield s3_member.step(cloud, vault)
         if sse_kms.used(cloud):
             yield sse_kms.USER.step(cloud, vault)
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.clients.prober.selection import api_of
 from fournines.model import Cloud
 from fournines.model.resources import File
 from fournines.services import catalogue
@@ -91,3 +92,11 @@ def test_facts(tmp_path: Path) -> None:
         thread.start()
         assert radosgw_facts.facts(admin_socket(path, "perf dump")) == {"requests": 7, "failed": 2, "active": 1}
         thread.join()
+
+
+def test_probes_get_their_s3_key_from_the_member_that_apply_creates(cloud: Cloud, vault: Vault) -> None:
+    (step,) = (each for each in RADOSGW.steps(cloud, vault) if "fournines-member" in each.name)
+    made = json.loads(step.run.stdin)
+    login = api_of(cloud, vault).as_member()
+    assert (login.username, login.password, login.project) == (made["user"], made["user_password"], made["project"])
+    assert (made["project"], made["role"]) == ("fournines-member", "member")

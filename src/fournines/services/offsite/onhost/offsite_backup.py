@@ -131,7 +131,7 @@ class _Backup:
                 self.skipped += [_note(each, "its owner is no project") for each in items]
             elif self.wants(project):
                 try:
-                    with gateway.owner(project) as (login, user):
+                    with gateway.reader(project) as (login, user):
                         quota = user["user_quota"] if user["user_quota"]["enabled"] else None
                         copy = partial(offsite_buckets.copy, self.repository, indexes, login)
                         own = [each | {"quota": quota} for each in items]

@@ -14,6 +14,7 @@ from fournines.services.offsite.onhost.offsite_repository import OffsiteError
 
 CONNECTIONS = 8
 _KEY = "fournines-offsite-"
+_READER = "fournines-offsite"
 _KEY_AGE_S = 15 * 86400
 """A key that is older than the job's time limit was left by a killed run."""
 
@@ -76,7 +77,8 @@ class Gateway:
     def ensure_user(self, project: str, name: str, quota: "dict[str, int] | None") -> None:
         """As RGW would at the project's first request."""
         if f"{project}${project}" not in self.admin("metadata", "list", "user"):
-            # It insists on a key, which `owner` removes as an expired one.
+            # It insists on a key, which `owner` removes as an expired one. Until then, the user of a project that is
+            # disabled or deleted is not suspended (`radosgw_suspension.py`).
             self.admin(
                 "user",
                 "create",
@@ -93,15 +95,38 @@ class Gateway:
     def rename(self, project: str, bucket: str, name: str) -> None:
         self.admin("bucket", "link", _uid(project), f"--bucket={project}/{bucket}", f"--bucket-new-name={name}")
 
+    def _login_with(self, access: str, secret: str) -> "dict[str, str]":
+        where = {"endpoint_url": self._where["url"], "verify": self._where["authority"]}
+        return where | {"aws_access_key_id": access, "aws_secret_access_key": secret}
+
+    def user(self, project: str) -> "dict[str, Any]":
+        return self.admin("user", "info", _uid(project))
+
+    @contextlib.contextmanager
+    def reader(self, project: str) -> "Generator[tuple[dict[str, str], dict[str, Any]]]":
+        """Like `owner`, also if that user is suspended: then only a system user can read its buckets."""
+        user = self.user(project)
+        if not user["suspended"]:
+            with self.owner(project) as found:
+                yield found
+            return
+        uid = f"--uid={project}${_READER}"
+        if f"{project}${_READER}" in self.admin("metadata", "list", "user"):
+            self.admin("user", "rm", uid)
+        (key,) = self.admin("user", "create", uid, f"--display-name={_READER}", "--system")["keys"]
+        try:
+            yield self._login_with(key["access_key"], key["secret_key"]), user
+        finally:
+            self.admin("user", "rm", uid)
+
     @contextlib.contextmanager
     def owner(self, project: str) -> "Generator[tuple[dict[str, str], dict[str, Any]]]":
         """The argument of `client`, and the user's record."""
         access = f"{_KEY}{int(time.time())}-{secrets.token_hex(4)}"
         user = self.admin("key", "create", _uid(project), "--key-type=s3", f"--access-key={access}", "--gen-secret")
         keys = {each["access_key"]: each["secret_key"] for each in user["keys"] if each["access_key"].startswith(_KEY)}
-        login = {"endpoint_url": self._where["url"], "verify": self._where["authority"]}
         try:
-            yield login | {"aws_access_key_id": access, "aws_secret_access_key": keys[access]}, user
+            yield self._login_with(access, keys[access]), user
         finally:
             for key in keys:
                 if key == access or time.time() - int(key.split("-")[2]) > _KEY_AGE_S:

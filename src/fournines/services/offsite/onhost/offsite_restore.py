@@ -93,6 +93,10 @@ class Restore:
         for owner in sorted({item["project"] for item in buckets.values()}):
             own, project = [at for at in buckets if buckets[at]["project"] == owner], self._request.get("into", owner)
             gateway.ensure_user(project, self._projects.get(project) or project, buckets[own[0]]["quota"])
+            if gateway.user(project)["suspended"]:
+                why = f"the objects of {project} are suspended: enable that project, or restore --into another"
+                found |= {at: {"error": why} for at in own}
+                continue
             with gateway.owner(project) as (login, _):
 
                 def restore(item: Item, login: Any = login, project: str = project) -> "dict[str, Any]":
