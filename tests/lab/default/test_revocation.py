@@ -175,9 +175,10 @@ def test_an_s3_key_is_no_login_for_a_storage_host_and_no_administrators_login_fo
         url = f"{admin.cloud.url('keystone')}/ec2tokens"
         return admin.http.post(url, json=body, headers={"X-Auth-Token": token}).status_code
 
-    config = json.loads(built_lab.on("s1", "cat", "/etc/ceph/radosgw-suspension.json"))
+    lines = built_lab.on("s1", "grep", "^rgw_keystone_admin", "/etc/ceph/radosgw.conf").splitlines()
+    config = dict(line.removeprefix("rgw_keystone_admin_").split(" = ") for line in lines)
     domain = {"id": "default"}
-    user = {"name": config["user"], "domain": domain, "password": built_lab.on("s1", "cat", config["password_file"])}
+    user = {"name": config["user"], "domain": domain, "password": built_lab.on("s1", "cat", config["password_path"])}
     gateway = log_in(admin, {"password": {"user": user}}, scope={"project": {"name": "service", "domain": domain}})
     member = new_customer()
     administrator = new_customer(role="admin")

@@ -63,7 +63,7 @@ def test_no_old_secret_is_left(rotated):
 
 def test_only_the_switch_restarts_openstack_and_nothing_restarts_the_database_or_ceph(rotated):
     found = rotated[2]
-    servers = {"etcd", "libvirtd", "ceph-radosgw", "rabbitmq-server"}
+    servers = {"etcd", "libvirtd", "ceph-radosgw", "radosgw-suspension", "rabbitmq-server"}
     assert restarted(found[None], found["add"]) == servers
     assert restarted(found["switch"], found["retire"]) == servers | {"heat-api", "heat-api-cfn", "heat-engine"}
     switched = restarted(found["add"], found["switch"])
