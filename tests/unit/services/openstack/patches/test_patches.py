@@ -113,6 +113,8 @@ def symbols(*names):
                 "broker_failover",
                 "plugins",
                 "keystone_public",
+                "keystone_gateways",
+                "keystone_totp",
                 "keystone_token",
                 "heat_cfn",
                 "access_rules",
