@@ -34,6 +34,8 @@ def enroll(state: State, path: Path) -> bool:
             _create(state, path)
         identity = _read(path)
         state.vault().ca()
+        # The file is out of reach from now on, so not even a CA that is replaced by hand may change the fingerprint.
+        snapshot.pin_identity(state.vault_folder)
         fingerprint = snapshot.local_fingerprint(state.vault_folder)
         if (state.cloud, fingerprint) not in identity.vaults:
             separator = "" if path.read_text().endswith("\n") else "\n"

@@ -14,8 +14,11 @@ from fournines.cli import build
 from fournines.cli.clouds import load
 from fournines.deploy import hardware, shared_state
 from fournines.errors import NinesError
+from fournines.events import silent
 from fournines.hosts import fleet as fleets
 from fournines.model import find_cloud
+from fournines.ops.maintain.site import Site
+from fournines.ops.offsite.job import Job
 from fournines.programs import on_host
 from fournines.services.backup import service as backup
 from fournines.services.backup.options import recipients
@@ -175,3 +178,11 @@ def test_a_store_that_was_not_read_is_never_listed_as_empty(nines, run, hosts, f
     done = nines("backup", "--list", "--json", "--cloud", str(file))
     listed = json.loads(done.out)
     assert ((done.code, done.codes), len(listed["archives"]), listed["unread"]) == (unreadable, 1, ["ctl2"])
+
+
+def test_an_unreachable_off_site_store_is_named_with_a_remedy(hosts, file):
+    hosts["ctl1"].up = False
+    site = Site(load(str(file)), hosts, State("metal").vault(), silent)
+    with pytest.raises(NinesError, match="cannot list the recovery points: no route to host") as caught:
+        Job(site, "ctl1").points()
+    assert (caught.value.code, "services.offsite" in caught.value.remedy) == ("OFFSITE-FAILED", True)

@@ -55,8 +55,8 @@ def backup(
             stored = backups.stored(Site(resolved, fleet, state.vault(), observer))
         found = stored.archives
         lines = [f"{each.name}  {each.bytes / 1e6:.1f} MB  {each.where.removesuffix(each.name)}" for each in found]
-        data = {"cloud": resolved.name, "archives": [asdict(each) for each in found]}
-        data["unread"] = [each.host for each in stored.unread]
+        unread = [each.host for each in stored.unread]
+        data = {"cloud": resolved.name, "archives": [asdict(each) for each in found], "unread": unread}
         typer.echo(json.dumps(data) if as_json else "\n".join(lines) or f"{resolved.name} has no archive")
         stored.require_whole()
         return

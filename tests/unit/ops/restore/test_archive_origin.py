@@ -158,6 +158,13 @@ def test_the_fingerprint_survives_a_rotation_of_the_ca_and_the_secrets(store, re
     assert restore(store.archive(store.own, store.own), "--cloud", "lab") == CONTACTED
 
 
+def test_the_fingerprint_survives_a_ca_that_was_replaced_by_hand(store, restore):
+    for name in ("ca.key", "ca.pem"):
+        (store.own.folder / name).unlink()
+    store.own.ca()
+    assert restore(store.archive(store.own, store.own), "--cloud", "lab") == CONTACTED
+
+
 def test_the_released_archive_opens_after_the_question(nines, tmp_path):
     (archive,) = RELEASED.glob("cells-*")
     command = ("restore", str(archive), "--key", str(RELEASED / "backup.key"), "--yes", "--cloud", "cells")
