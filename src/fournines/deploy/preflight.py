@@ -107,8 +107,9 @@ def _built_elsewhere(states: Mapping[str, HostState]) -> list[NinesError]:
                     host,
                     "this host was built from another state folder: applying this folder's keys and passwords would "
                     "break authentication between services and take the cloud down",
-                    f"run nines where the cloud was built, or move {cloud}/vault out of the state folder ($NINES_STATE) "
-                    "and run nines restore --vault. To rebuild the cloud and lose all its data: reinstall its hosts "
+                    f"run nines where the cloud was built, or restore {cloud}/vault in the state folder "
+                    "($NINES_STATE): move it away, then run nines restore --vault --key FILE. "
+                    "To rebuild the cloud and lose all its data: reinstall its hosts "
                     f"(a lab: nines down). If its CA was replaced on purpose: remove {change.subject} on each host",
                     code="PREFLIGHT-STATE-MISMATCH",
                 )

@@ -68,7 +68,7 @@ def restore(
         typer.Option("--accept-unverified", help="Use an archive or vault of unknown origin, which may be forged."),
     ] = False,
 ) -> None:
-    """Restore databases, the vault, customers' data or Ceph's monitors.
+    """Restore databases, vault, customers' data or Ceph's monitors.
 
     By default the databases are replaced: every change since the backup is lost, and the APIs are down meanwhile.
     Running guests keep running. Also works on newly installed controllers, and from a machine that has only the archive
