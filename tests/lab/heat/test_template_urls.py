@@ -96,7 +96,7 @@ def panel(built_lab, member):
 
         login = member.config.auth
         assert post(
-            "/auth/login/", username=login["username"], password=login["password"], region="default"
+            "/auth/login/", username=login["username"], password=login["password"], region="0"
         ).is_redirect
         yield lambda **fields: post("/project/stacks/select_template", environment_source="raw", **fields)
 
@@ -119,7 +119,9 @@ def use(request, built_lab, member):
 
     def cfn(url):
         query = {"Action": "ValidateTemplate", "TemplateUrl": url}
-        response = member.session.get(built_lab.cloud.public_url("heat-cfn") + "/", params=query, raise_exc=False)
+        # This header selects token authentication instead of an AWS signature.
+        options = {"params": query, "headers": {"X-Auth-User": "urls"}, "raise_exc": False}
+        response = member.session.get(built_lab.cloud.public_url("heat-cfn") + "/", **options)
         return "fetched" in response.text, response.text
 
     def form(**fields):
