@@ -105,6 +105,7 @@ def symbols(*names):
                 "nova_tpm",
                 "nova_lists",
                 "designate_pool",
+                "designate_transfers",
                 "cinder_backup_hosts",
                 "etcd_locks",
                 "login_retries",
