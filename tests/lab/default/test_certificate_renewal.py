@@ -84,8 +84,8 @@ def sleep_until(moment: float) -> None:
 
 def test_certificates_of_minutes_are_renewed_while_a_controller_is_dead(built_lab: RunningLab, tmp_path: Path):
     lab = built_lab
-    holder = lab.vip_holder()
-    dead = next(host.name for host in reversed(lab.cloud.having("control")) if host.name != holder)
+    # The database's preferred writer, which a proxy takes for alive after a reload.
+    dead = lab.cloud.having("control")[0].name
     alive = [name for name in lab.fleet if name != dead]
     fault = named("power-loss")
     started = invocations(lab, alive)
@@ -98,7 +98,7 @@ def test_certificates_of_minutes_are_renewed_while_a_controller_is_dead(built_la
             fault.inject([lab.fleet[dead]])
             # The failover has its own tests. Probe from before the first renewal until after the first expiry.
             sleep_until(expiry - LIFE_S / 3 - 20)
-            seen = probe_during(lab, tmp_path, lambda: sleep_until(expiry + 15), **BESIDE_GUARD)
+            seen = probe_during(lab, tmp_path, lambda: sleep_until(expiry + 15), dead=dead, **BESIDE_GUARD)
             second = served_until(lab, alive)
             assert lab.power(dead).power() == "off"
         finally:

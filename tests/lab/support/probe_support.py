@@ -32,16 +32,17 @@ def probe_during(
     deadline_s: float = DEADLINE_S,
     speed: float = SPEED,
     focus: str = "",
+    dead: str = "",
 ) -> list[Sample]:
     """Probe every API during the action, and for 4 s before and after it. Returns the samples.
 
-    The service `focus` is probed at SPEED, and the others at `speed`.
+    The service `focus` is probed at SPEED, and the others at `speed`. `dead`: a controller that is off.
     """
     every = [probe for probe in probes_of(lab.cloud) if isinstance(probe, ApiProbe)]
     probes = [probe for probe in every if not probe.guest_path]
     api = api_of(lab.cloud, lab.state.vault())
     # The names that probes create are unique only within a run.
-    rows.remove(lab.fleet[lab.cloud.having("control")[0].name], probes)
+    rows.remove(next(lab.fleet[host.name] for host in lab.cloud.having("control") if host.name != dead), probes)
     objects.ready(api, probes)
     beats = tuple(
         replace(Beat.of(probe, SPEED if probe.service == focus else speed), deadline_s=deadline_s) for probe in probes

@@ -25,7 +25,7 @@ from fournines.model.resources import File, Unit
 from fournines.model.steps import HostPart, Stage
 from fournines.services import Certificate
 from fournines.services.tls import RENEWAL_CONFIG, pem_file
-from fournines.state import Vault
+from fournines.state import Vault, authority
 
 DAY = 86400
 API = Certificate("api", ("10.0.0.10",), "/etc/api.pem", 443)
@@ -86,7 +86,7 @@ def deployed(inside, tmp_path, monkeypatch):
 
 
 def test_an_untouched_host_has_a_valid_certificate_until_the_ca_expires(deployed):
-    authority = x509.load_pem_x509_certificate(deployed.vault.ca().encode())
+    issuer = x509.load_pem_x509_certificate(deployed.vault.ca().encode())
     first = x509.load_pem_x509_certificate(deployed.pem)
     for day in range(0, 3650, 10):
         assert deployed.on_day(day).renew() == []
@@ -94,8 +94,8 @@ def test_an_untouched_host_has_a_valid_certificate_until_the_ca_expires(deployed
         assert deployed.days_left >= min(120, 3649 - day), day
         assert held.not_valid_before_utc.timestamp() < time.time() - DAY + 60
         assert held.not_valid_after_utc - held.not_valid_before_utc <= dt.timedelta(days=398)
-        assert held.not_valid_after_utc <= authority.not_valid_after_utc
-        held.verify_directly_issued_by(authority)
+        assert held.not_valid_after_utc <= issuer.not_valid_after_utc
+        held.verify_directly_issued_by(issuer)
         assert (held.subject, list(held.extensions)) == (first.subject, list(first.extensions))
         assert held.public_key() == load_pem_private_key(deployed.pem, None).public_key()
     assert deployed.host.calls() == ["systemctl reload proxy.service"] * 13
@@ -182,6 +182,17 @@ def test_a_rotation_replaces_a_renewed_certificate_and_its_key(deployed):
     deployed.on_day(800).renew()
     new = x509.load_pem_x509_certificate(deployed.pem)
     assert old.public_key() != new.public_key() == load_pem_private_key(deployed.pem, None).public_key()
+    assert deployed.days_left > 120
+
+
+def test_a_new_ca_signs_a_new_series(deployed):
+    deployed.on_day(400).renew()
+    for phase in ("add", "switch", "retire"):
+        authority.rotate(deployed.vault.folder, phase)
+        deployed.apply()
+    deployed.on_day(800).renew()
+    issuer = x509.load_pem_x509_certificate(deployed.vault.ca().encode())
+    x509.load_pem_x509_certificate(deployed.pem).verify_directly_issued_by(issuer)
     assert deployed.days_left > 120
 
 

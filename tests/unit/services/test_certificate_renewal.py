@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from edited_cloud import edited
 
-from fournines.deploy.stages import stages
+from fournines.deploy.stages import renewal, stages
 from fournines.model.resources import File, Unit
 from fournines.services import inspection, service_as
 from fournines.services.protocols import Networked
@@ -55,3 +55,11 @@ def test_with_every_service(cloud, vault):
 )
 def test_with_other_designs(vault, file, changes, lasting):
     assert check(edited(*changes, file=Path(__file__).parents[3] / "clouds" / file), vault) == lasting
+
+
+def test_a_rotation_without_a_controller_restarts_no_voter(vault):
+    cloud = edited("services.corosync={tie_breaker: s3}", file=Path(__file__).parents[3] / "clouds/pair.yaml")
+    parts = [part for stage in renewal(cloud, vault, {"c1", "s3"}) for part in stage.parts]
+    units = {each.name for part in parts for each in part.resources if isinstance(each, Unit)}
+    assert "haproxy.service" in units
+    assert not units & {"corosync-qnetd.service", "corosync-qdevice.service"}

@@ -249,6 +249,7 @@ def test_the_expired_certificate_is_otherwise_valid(means: Means) -> None:
     store = change_on(fault.aimed("etcd"), means, "c1")
     assert ([*store.files], store.how) == (["/etc/etcd/member.pem"], "nothing")
     assert change_on(fault.aimed("rabbitmq"), means, "c1").how == "nothing"
+    assert change_on(fault.aimed("libvirt"), means, "g1").how == "restart", "its reload would refuse the certificate"
     assert_unsuitable(fault.aimed("galera-member"), means, "c1", r"galera-member\.service on c1.* certificate")
     assert_unsuitable(fault.aimed("keystone"), means, "c1", r"keystone\.service on c1.* certificate")
 
