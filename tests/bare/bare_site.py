@@ -2,6 +2,7 @@
 
 import shutil
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 
 from bare_hosts import DISK, NETWORKS, BareHost, Rack
@@ -33,6 +34,20 @@ def remove():
     RACK.remove()
     shutil.rmtree(RACK.state.folder)
     shutil.rmtree(State("site").folder)
+
+
+@contextmanager
+def installed(keep):
+    """The hosts and their cloud file. `keep`: reuse those of an earlier run, and leave them running."""
+    from running_lab import RunningLab
+
+    if not keep:
+        remove()
+    try:
+        yield RunningLab(install())
+    finally:
+        if not keep:
+            remove()
 
 
 if __name__ == "__main__":

@@ -2,17 +2,10 @@
 
 import bare_site
 import pytest
-from running_lab import RunningLab
 
 
 @pytest.fixture(scope="session")
 def site(lab_state, request):
     """The initially bare hosts and their cloud file."""
-    keep = request.config.getoption("--keep")
-    if not keep:
-        bare_site.remove()
-    try:
-        yield RunningLab(bare_site.install())
-    finally:
-        if not keep:
-            bare_site.remove()
+    with bare_site.installed(request.config.getoption("--keep")) as found:
+        yield found

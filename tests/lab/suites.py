@@ -90,6 +90,10 @@ SUITES = {
         "a site's networks, overrides, storage and identity",
         ("site_fabric", "site_options", "site_ceph", "site_identity", "site_compute", "site_neutron", "site_vip"),
     ),
+    "bare": (
+        "the gate's cloud: resize, rolling change, maintenance, evacuation",
+        ("bare_operations",),
+    ),
     "community": (
         "clouds/community.yaml on bare hosts",
         ("community",),
