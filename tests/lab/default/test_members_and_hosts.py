@@ -82,7 +82,7 @@ def test_and_for_a_cold_one(built_lab, sdk, customer, server):
 
 def test_a_guest_resolves_the_name_that_it_was_given(customer, server):
     address = customer.floating_ip(server)
-    name = ssh(address.floating_ip_address, customer.key, "hostname").strip()
+    name = ssh(address.floating_ip_address, customer.key, "cat /run/named").strip()
     assert name == "mover.openstack.internal"
     assert address.fixed_ip_address in ssh(address.floating_ip_address, customer.key, f"nslookup -type=a {name}")
 

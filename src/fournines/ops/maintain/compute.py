@@ -26,7 +26,7 @@ _DOMAINS = Command(argv=("virsh", "-q", "list", "--uuid"), timeout=60)
 
 
 class UnmovedError(NinesError):
-    """Live migrations have failed, but their guests run on unharmed."""
+    """Guests have nowhere to go, or their migrations have failed. They run on unharmed."""
 
 
 class Compute(Duty):
@@ -45,7 +45,7 @@ class Compute(Duty):
             )
         if not nova.destinations() and (count := sum(each.running for each in nova.guests())):
             where = " of its cell" if site.cloud.cells else ""
-            raise NinesError(
+            raise UnmovedError(
                 f"cannot migrate {count} guests from {host}: no other compute host{where} is enabled and up",
                 "add a compute host to the cloud file and apply it, or stop the guests",
                 code="MAINTAIN-NO-COMPUTE-HOST",

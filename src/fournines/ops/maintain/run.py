@@ -8,7 +8,6 @@ Every step is idempotent: a failed or killed run can be repeated, or undone by t
 
 from __future__ import annotations
 
-import contextlib
 import time
 from collections.abc import Collection
 from dataclasses import dataclass, replace
@@ -16,7 +15,7 @@ from dataclasses import dataclass, replace
 from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
-from fournines.ops.maintain import Duty, StillRunning, Views, compute, duties, evict, in_maintenance, unknown
+from fournines.ops.maintain import Duty, StillRunning, Views, duties, evict, in_maintenance, unknown
 from fournines.ops.maintain.plan import refusal
 from fournines.ops.maintain.site import ANSWER_S, Site
 
@@ -77,13 +76,15 @@ def enter(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = 
 
 
 def enter_evicting(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = False) -> Done:
-    """As `enter`. While guests still run there, it releases and then stops them, and drains again."""
+    """As `enter`. While guests still run there, it releases and then stops them, and drains again.
+
+    A failed migration raises first: a broken network or a full cloud must not get every guest stopped.
+    """
     began = time.monotonic()
     for step in (evict.release, evict.stop):
-        with contextlib.suppress(compute.UnmovedError):
-            done = enter(site, host, batch, outage=outage)
-            if not done.running:
-                return replace(done, seconds=time.monotonic() - began)
+        done = enter(site, host, batch, outage=outage)
+        if not done.running:
+            return replace(done, seconds=time.monotonic() - began)
         step(site, host)
     return replace(enter(site, host, batch, outage=outage), seconds=time.monotonic() - began)
 

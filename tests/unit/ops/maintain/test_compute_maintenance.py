@@ -136,6 +136,20 @@ def test_an_eviction_stops_only_the_guests_that_cannot_move_otherwise(at, monkey
     }
 
 
+@pytest.mark.parametrize("fault", ["full", "down"])
+def test_guests_with_nowhere_to_go_are_not_evicted_and_do_not_stop_an_update(at, monkeypatch, fault):
+    monkeypatch.setattr(run, "require_drainable", lambda *_, **__: compute.Compute().possible(at, "g1", {}))
+    monkeypatch.setattr(run, "_drainable", lambda *_: [compute.Compute()])
+    at.nova.add("a")
+    if fault == "full":
+        at.nova.room["g2"] = 0
+    else:
+        at.nova.services["g2"]["state"] = "down"
+    with pytest.raises(compute.UnmovedError):
+        run.enter_evicting(at, "g1")
+    assert at.nova.servers["a"].status == "ACTIVE"
+
+
 def test_an_affinity_group_moves_whole(at: FakeSite) -> None:
     at.nova.add("a", "SHUTOFF", 4, group="affinity")
     at.nova.add("b c", group="affinity")
