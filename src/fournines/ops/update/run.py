@@ -268,5 +268,5 @@ class _Update:
     def _finish(self, host: str) -> None:
         self._hosts[host].finish()
         packages, seconds = len(self._waiting[host].packages), time.monotonic() - self._began[host]
-        drained = host in self._drained and host not in self._outage
+        drained = host in self._drained and host not in self._outage | self._undrained
         self.updated.append(Updated(host, packages, drained, *self._results.get(host, (False, ())), seconds))
