@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import json
-import sys
 import time
 from typing import Annotated
 
@@ -29,8 +28,8 @@ def repair(
     Exit 0: nothing is left. 1: something is left, or could not be checked.
     """
     from fournines.cli.clouds import connect
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
-    from fournines.errors import NinesError
     from fournines.ops.maintain.site import Site
     from fournines.ops.repair import scan, select, with_orphans
     from fournines.services.recovery.findings import ORPHANED
@@ -45,9 +44,7 @@ def repair(
     unreadable = found.unreadable
     chosen = [each for each in left if each.repairable and not dry_run]
     if chosen:
-        # sys.stdin is None if it is closed.
-        if not (yes or (sys.stdin and sys.stdin.isatty() and typer.confirm(f"Repair {len(chosen)}?", err=True))):
-            raise NinesError("not confirmed: nothing was changed", "pass --yes", code="REPAIR-NOT-CONFIRMED")
+        confirm(f"Repair {len(chosen)}?", yes=yes, code="REPAIR-NOT-CONFIRMED")
         with watch(f"repair {resolved.name}") as observer:
             found = scan(Site(resolved, fleet, state.vault(), observer), chosen)
         remaining = [each for each in found.findings if not ids or each.id in ids]
