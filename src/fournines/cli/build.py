@@ -11,7 +11,7 @@ from typing import Any
 from fournines.clients.verify.run import Verified
 from fournines.deploy.apply import Outcome
 from fournines.deploy.rolling.runner import Runner
-from fournines.errors import HostError, WaitError
+from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
 from fournines.hosts.fleet import prepare_hosts
@@ -31,6 +31,17 @@ class Built:
     outcome: Outcome
     verified: tuple[Verified, ...] | None
     """The result of each API's round trip. None if verification was skipped because nothing changed."""
+    guests_down: tuple[str, ...] = ()
+    """The guests that ran before a `nines shutdown`, and did not start again."""
+
+    def require_guests(self) -> None:
+        """Raises NinesError. For the end of a verb: the rest of its work does not depend on them."""
+        if self.guests_down:
+            raise NinesError(
+                f"{self.cloud.name} is up, but these guests did not start again: {', '.join(self.guests_down)}",
+                "see openstack server show ID; then start or evacuate each",
+                code="SHUTDOWN-GUESTS-DOWN",
+            )
 
     def as_json(self) -> dict[str, Any]:
         outcome = self.outcome
@@ -139,11 +150,10 @@ def build(
             error.remedy = f"{'; '.join(drained)}; then run it again"
         raise
     clouds_yaml.write(cloud, state)
-    if not only:
-        startup.finish(site, (runner or own).checkpoint)
+    guests_down = [] if only else startup.finish(site, (runner or own).checkpoint)
     verified = None
     if always_verify or outcome.changed:
         verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
         require_verified(verified)
         _warn_about_fencing(cloud, fleet, observer)
-    return Built(cloud, state, outcome, verified)
+    return Built(cloud, state, outcome, verified, tuple(guests_down))

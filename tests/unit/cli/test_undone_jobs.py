@@ -10,8 +10,10 @@ import pytest
 from cli_result import Nines
 
 from fournines.cli import clouds
+from fournines.cli.build import Built
 from fournines.deploy import lock
 from fournines.ops.secrets import run, summary
+from fournines.ops.shutdown import guests, startup
 from fournines.ops.usage import merge
 from fournines.ops.usage.model import Gap, Usage
 from fournines.state import State
@@ -46,3 +48,15 @@ def test_retire_fails_while_an_old_key_stays_valid(nines: Nines, monkeypatch, he
     monkeypatch.setattr(summary, "old_tokens_until", lambda _: None)
     result = nines("secrets", "retire", "--json")
     assert (result.code, result.codes, json.loads(result.out)["held"]) == (len(codes), codes, held)
+
+
+def test_apply_fails_if_a_guest_stays_down_after_a_shutdown(nines: Nines, monkeypatch) -> None:
+    def build(cloud, state, *_, **__) -> Built:
+        checkpoint = Mock(**{"section.return_value": {"guests": ["running", "stuck"]}})
+        return Built(cloud, state, Mock(changed=False, seconds=1), None, tuple(startup.finish(Mock(), checkpoint)))
+
+    monkeypatch.setattr(guests, "await_running", lambda *_: ["stuck"])
+    monkeypatch.setattr("fournines.cli.build.build", build)
+    result = nines("apply")
+    assert (result.code, result.codes) == (1, ["SHUTDOWN-GUESTS-DOWN"])
+    assert "stuck" in result.err

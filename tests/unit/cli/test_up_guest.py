@@ -37,7 +37,9 @@ class FakeBuild:
     def build(self, cloud: Cloud, *rest: object, always_verify: bool, accepted: object) -> object:
         self.done.append("services")
         data = {"cloud": cloud.name, "changed": False}
-        return SimpleNamespace(cloud=cloud, text=lambda: "did nothing", as_json=lambda: data, verified=())
+        return SimpleNamespace(
+            cloud=cloud, text=lambda: "did nothing", as_json=lambda: data, verified=(), require_guests=lambda: None
+        )
 
     def ensure(self, cloud: Cloud, *rest: object) -> Guest:
         self.done.append("guest")

@@ -24,7 +24,11 @@ def built(monkeypatch: pytest.MonkeyPatch, ssh_down: None) -> list[str]:
     def fake_build(cloud: Cloud, state: State, *rest: object, always_verify: bool, accepted: list[str]) -> object:
         seen.extend([cloud.name, *accepted])
         return SimpleNamespace(
-            cloud=cloud, text=lambda: "did nothing", as_json=lambda: {"cloud": cloud.name}, verified=()
+            cloud=cloud,
+            text=lambda: "did nothing",
+            as_json=lambda: {"cloud": cloud.name},
+            verified=(),
+            require_guests=lambda: None,
         )
 
     monkeypatch.setattr(build, "build", fake_build)

@@ -58,3 +58,4 @@ def apply(
                 accepted=accept or (),
             )
     typer.echo(json.dumps(built.as_json()) if as_json else built.text())
+    built.require_guests()

@@ -4,12 +4,15 @@ import json
 import os
 import shlex
 import time
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from fournines.cli.options import AcceptOption, CloudArgument, CloudOption, JsonOption, WipeOption, either
 from fournines.cli.recovery_key import RecoveryKeyOption
+
+if TYPE_CHECKING:
+    from fournines.cli.bring_up import RunningCloud
 
 TASK = "Deploy"
 
@@ -35,7 +38,7 @@ def up(
     Idempotent, also after an interrupted run. A lab that shares its Keystone builds the other regions too.
     """
     from fournines import codes
-    from fournines.cli.bring_up import RunningCloud, bring_up, start_lab
+    from fournines.cli.bring_up import bring_up, start_lab
     from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
@@ -83,6 +86,7 @@ def up(
     if as_json:
         more = {"regions": [each.as_json() for each in regions]} if regions else {}
         typer.echo(json.dumps(running.as_json() | more))
+        _require_guests(built)
         return
     cloud_flag = f" -c {shlex.quote(given)}" if given and given != "lab" else ""
     # The launcher exports the name by which it was invoked.
@@ -99,3 +103,9 @@ def up(
     verbs = ("drill power-loss --target vip", "down") if resolved.provider == "lab" else ("demo",) * possible(resolved)
     lines += [f"{nines} {verb}{cloud_flag}" for verb in verbs]
     typer.echo("\n".join([*(each.text() for each in built), "", "Next:", *(f"  {line}" for line in lines)]))
+    _require_guests(built)
+
+
+def _require_guests(clouds: list[RunningCloud]) -> None:
+    for each in clouds:
+        each.built.require_guests()

@@ -23,10 +23,11 @@ def begin(site: Site, checkpoint: Checkpoint) -> None:
             site.run(host, pacemaker("resume", host))
 
 
-def finish(site: Site, checkpoint: Checkpoint) -> None:
-    """Once all services are healthy. Raises NinesError."""
+def finish(site: Site, checkpoint: Checkpoint) -> list[str]:
+    """Once all services are healthy. Returns the guests that ran before and stay down. Raises NinesError."""
+    down: list[str] = []
     if not (section := checkpoint.section(SECTION)):
-        return
+        return down
     if "noout" in section:
         noout.switch(site, on=False)
         checkpoint.put(SECTION, "noout", None)
@@ -35,3 +36,4 @@ def finish(site: Site, checkpoint: Checkpoint) -> None:
         text = f"{len(down)} of {len(ran)} did not start: {some(down)}; see openstack server show"
         site.note("guests", text if down else f"{len(ran)} ran before the shutdown; none failed to start")
     checkpoint.clear(SECTION)
+    return down
