@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
+from fournines.deploy.inspect import ServiceView
 from fournines.model.cloud import Cloud
 from fournines.model.protocols import Scheduled
 from fournines.ops.facts import Views, facts, members, unread
@@ -72,7 +74,7 @@ def _extra_vote(cloud: Cloud, views: Views, service: str) -> tuple[int, list[str
     host = cloud.services[voters].tie_breaker
     if host is None:
         return int(voters == "corosync" and len(members(cloud, voters)) == 2), []
-    seen = views[host.name].services if host.name in views else {}
+    seen: Mapping[str, ServiceView] = views[host.name].services if host.name in views else {}
     arbitrators = [name for name in seen if service_as(cloud, name, Scheduled).arbitrates == voters]
     if any(_healthy(views, host.name, name) for name in arbitrators):
         return 1, []
