@@ -38,7 +38,7 @@ from fournines.design.predict.prediction import Prediction  # noqa: E402
 WIDTH = 80
 SECTIONS = ("summary", "racks", "networks", "failures", "capacity", "findings", "risks", "prediction")
 PART = re.compile(r"(?<=<!-- made by scripts/pages: )([a-z0-9 -]+)( -->\n).*?(?=<!-- end -->)", re.DOTALL)
-SIMULATED = re.compile(r"(?:(?<=met)|(?<=met\*\*))(?: \| [0-9.]+){2} \|$", re.MULTILINE)
+SIMULATED = re.compile(r"(?:(?<=met)|(?<=met\*\*))(?: \| [0-9.]+){2}(?= \| [0-9.]+ \| )", re.MULTILINE)
 
 
 @cache

@@ -345,7 +345,10 @@ def rate_keys() -> Iterator[str]:
         rows.append((f"`{kind}`", *(f"{value:.4g}" if value else "" for value in values), text))
     yield table(("Key", *(f"`{figure}`" for figure in figures), "Description"), rows)
     yield "## `rates.KIND`"
-    yield "An omitted key keeps its default. `failover` has only `coverage`, `repair_hours`, their ranges, `counted`."
+    yield (
+        "An omitted key keeps its default. `failover` has only `coverage` and `repair_hours`, and `bmc` only `beta`, "
+        "with their ranges and `counted`."
+    )
     yield key_table("rates.KIND", Rate.model_json_schema())
 
 

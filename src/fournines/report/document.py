@@ -159,6 +159,7 @@ def _slo(service: Service) -> dict[str, Any]:
         "title": service.title,
         "p_sla_met": service.met.mean,
         "interval_95": [service.met.low, service.met.high],
+        "own": {"p_sla_met": service.own_met.mean, "interval_95": [service.own_met.low, service.own_met.high]},
         "p_if_nothing_were_drilled": service.met_assumed,
         "weakest": service.influences[0].name if service.influences else "",
     }

@@ -43,6 +43,7 @@ def page(report: Document) -> str:
             counted=sum(drill.valid for drill in drills),
             excluded=_excluded(drills),
             predicted=any(each.predicted for each in report.services),
+            whole=any(each.predicted and each.predicted.own for each in report.services),
             legend=[
                 (kind, formatting.STATUS_LABELS[kind], statuses[kind])
                 for kind in get_args(DrillStatus)

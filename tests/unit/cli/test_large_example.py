@@ -8,4 +8,6 @@ def test_it_has_1000_hosts_and_only_notes():
     cloud, places = load_located("large")
     assert (len(cloud.hosts), len(cloud.cells)) == (1000, 4)
     found = [each.finding for each in locate(cloud, places)]
-    assert [each.code for each in found if each.severity != "note" or each.code == "SLO-MISSED"] == []
+    assert [each.code for each in found if each.severity != "note"] == []
+    (missed,) = (each for each in found if each.code == "SLO-MISSED")
+    assert "own share meets it" in missed.why

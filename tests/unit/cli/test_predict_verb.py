@@ -45,9 +45,9 @@ def parsed(result: CliResult) -> Any:
 
 def test_json_has_each_service_with_its_figures(nines: Nines) -> None:
     found = parsed(nines("predict", "lab", "--json", *QUICK))
-    assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "remedies"]
-    (remark,) = found["remarks"]
-    assert "FENCE-RACK" in remark
+    assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "own_sla_met", "attainable_sla", "remedies"]
+    assert "FENCE-RACK" in found["remarks"][0]
+    assert (found["sla_met"], found["own_sla_met"], found["attainable_sla"]) == (False, True, 0.99982)
     assert (found["cloud"], found["sla"]) == ("lab", 0.9999)
     assert tuple(each["name"] for each in found["services"]) == SERVICES
     for each in found["services"]:
@@ -77,19 +77,19 @@ def test_a_table_fits_80_columns_and_a_missed_slo_exits_0(nines: Nines) -> None:
     assert "NOT met" in result.out
 
 
-@pytest.mark.parametrize(("words", "code"), [((), 1), (("-s", "token"), 0), (("--set", "sla=99.9"), 0)])
+@pytest.mark.parametrize(("words", "code"), [((), 1), (("-s", "token"), 1), (("--set", "sla=99.9"), 0)])
 def test_the_verdict_is_the_last_line_and_can_fail(nines: Nines, words: tuple[str, ...], code: int) -> None:
-    result = nines("predict", "three-controllers", "--fail-below-slo", *words, *QUICK)
+    result = nines("predict", "lab", "--fail-below-slo", *words, *QUICK)
     last = result.out.splitlines()[-1]
-    assert (result.code, last[:4], "NOT met" in last, "--set timers." in result.out) == (code, "SLO ", code, code)
+    assert (result.code, last[:4], "NOT met" in last, "--set rates.site." in result.out) == (code, "SLO ", code, code)
 
 
 def test_a_remedy_can_be_passed_back(nines: Nines) -> None:
     words = ("predict", "small", "--set", "sla=99.99", "--json", "--fail-below-slo", *QUICK)
     missed = nines(*words)
     assert missed.code == 1
-    (change,) = json.loads(missed.out)["remedies"]["options"][0]["changes"]
-    found = parsed(nines(*words, *(f"--set={edit}" for edit in change["set"])))
+    changes = json.loads(missed.out)["remedies"]["options"][0]["changes"]
+    found = parsed(nines(*words, *(f"--set={edit}" for change in changes for edit in change["set"])))
     assert (found["sla_met"], found["remedies"]) == (True, None)
 
 
@@ -119,7 +119,7 @@ def test_one_service_with_importance_and_sensitivity(nines: Nines) -> None:
     result = nines("predict", "lab", "--service", "token", *QUICK)
     assert result.code == 0
     table, _, rest = result.out.partition("Sensitivity of token")
-    bars = rest.partition("\n")[2].partition("\n\nSLO ")[0]
+    bars = rest.partition("\n")[2].partition("\n\n")[0]
     assert re.findall(r"^([a-z0-9-]+) +[0-9]+\.[0-9] ", table, re.MULTILINE) == ["token"]
     assert re.search(r"^ +1\.00e\+00 +\d+\.\d\d%  all control hosts at once$", table, re.MULTILINE), "Birnbaum and F-V"
     assert max(map(len, table.splitlines())) <= 80
@@ -127,7 +127,7 @@ def test_one_service_with_importance_and_sensitivity(nines: Nines) -> None:
     assert all("|" in line and len(line) <= 80 for line in bars.splitlines())
     found = parsed(nines("predict", "lab", "--service", "token", "--json", *QUICK))
     depends = found["services"][0]["sensitivities"]
-    assert (depends[0]["kind"], depends[0]["figure"]) == ("hardware", "repair_hours"), "the widest first"
+    assert (depends[0]["kind"], depends[0]["figure"]) == ("site", "repair_hours"), "the widest first"
     assert {*depends[0]} == {"kind", "figure", "what", "low", "high", "at_low", "at_high"}
     assert [each["name"] for each in found["services"]] == ["token"]
 
@@ -144,14 +144,15 @@ def test_an_override_is_shown_as_a_comparison(nines: Nines) -> None:
     change = "rates.daemon.per_year=0"
     result = nines("predict", "lab", "--set", change, *QUICK)
     assert result.code == 0
-    rows = result.out.partition("\n\nSLO ")[0].splitlines()
+    rows = result.out.partition("\n\n")[0].splitlines()
     assert rows[0].split() == ["service", "min/year", "after", "difference", "availability", "SLO"]
     assert tuple(row.split()[0] for row in rows[1:]) == SERVICES
     assert all(float(row.split()[3]) < 0 for row in rows[1:])
     assert max(map(len, rows)) <= 80
     found = parsed(nines("predict", "lab", "--set", change, "--json", *QUICK))
-    assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "remedies", "before"]
-    assert found["before"] == parsed(nines("predict", "lab", "--json", *QUICK))["services"]
+    before = parsed(nines("predict", "lab", "--json", *QUICK))
+    assert [*found] == [*before, "before"]
+    assert found["before"] == before["services"]
     for was, now in zip(found["before"], found["services"], strict=True):
         assert was["availability"] < now["availability"]
 

@@ -61,7 +61,7 @@ def predict(
     ] = None,
     as_json: JsonOption = False,
     fail_below_slo: Annotated[
-        bool, typer.Option("--fail-below-slo", help="Exit 1 if a service's mean downtime misses the SLO.")
+        bool, typer.Option("--fail-below-slo", help="Exit 1 if a service's whole downtime misses the SLO.")
     ] = False,
     search: Annotated[
         bool | None,
@@ -74,7 +74,8 @@ def predict(
 ) -> None:
     """Predict each service's availability and causes of downtime.
 
-    Reads only the cloud file. For a missed SLO, finds the fewest changes that would meet it.
+    Reads only the cloud file. The verdict is on the whole downtime, with site outages and operator errors; the cloud's
+    own share has one too. For a missed SLO, finds the fewest changes that would meet it.
     With --set PATH=VALUE, or with two clouds, compares the two designs; the verdict is on the second.
     """
     from fournines.cli import gc_tuning
@@ -153,7 +154,7 @@ def _text(
 
     from fournines.design.predict import report
     from fournines.design.predict.remarks import growth_remarks
-    from fournines.design.predict.verdict import verdict
+    from fournines.design.predict.verdict import own_verdict, shortfall, verdict
     from fournines.design.remedies.text import text
 
     if len(found) > 1:
@@ -163,11 +164,15 @@ def _text(
         lines = report.table(found[0], designs[0], width)
         if service is not None:
             lines += ["", *report.importance(found[0][0], width), "", *_sensitivity(found[0][0], width)]
+    if found[-1] and (missing := shortfall(found[-1])):
+        lines += ["", *wrap(missing, width)]
     if remedies:
         lines += ["", *text(remedies, width)]
     elif not all(each.sla_met for each in found[-1]):
         lines += ["", "--search finds the fewest changes that would meet the SLO."]
-    return [*lines, "", *wrap(verdict(found[-1]), width)] if found[-1] else lines
+    if not found[-1]:
+        return lines
+    return [*lines, "", *wrap(own_verdict(found[-1]), width), *wrap(verdict(found[-1]), width)]
 
 
 def _warn_about_slo(loaded: list[tuple[Cloud, Places]]) -> None:

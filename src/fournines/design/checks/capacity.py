@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
+from fournines.design.predict.headroom import Resource, guest_resources
 from fournines.model.cloud import Cloud, Host
 from fournines.services.memory import used_megabytes
-from fournines.services.openstack.nova.compute import reserved_memory
-from fournines.services.openstack.nova.options import cpu_set, options_on
 
 _SERVICE = "nova-compute"
 
@@ -57,20 +55,6 @@ UNKNOWN = Code(
 )
 
 
-@dataclass(frozen=True, slots=True)
-class _Resource:
-    """One host resource that guests consume."""
-
-    key: str
-    """The key under `load`."""
-    host_key: str
-    """The key under a host."""
-    noun: str
-    wanted: int | None
-    capacity: Callable[[Host], float | None]
-    """The host's capacity for guests, as Nova counts it; None if unknown."""
-
-
 class CapacityCheck(Check):
     name = "capacity"
     codes = (GUESTS, ONE_COMPUTE, DAEMONS, UNKNOWN)
@@ -88,7 +72,7 @@ class CapacityCheck(Check):
                 ("hosts", hosts[0].name, "roles"),
             )
         yield from _single_host_zones(hosts)
-        kinds = guest_resources(design)
+        kinds = guest_resources(design.cloud)
         yield from _unknown(kinds, hosts)
         yield from _overcommitted(kinds, hosts)
 
@@ -126,32 +110,7 @@ def _daemons(cloud: Cloud) -> Iterable[Finding]:
         )
 
 
-def guest_resources(design: Design) -> tuple[_Resource, ...]:
-    load = design.cloud.load
-
-    def vcpus(host: Host) -> float | None:
-        options = options_on(design.cloud, host)
-        dedicated, shared = cpu_set(options.dedicated_cpus), cpu_set(options.shared_cpus)
-        if dedicated or shared:
-            return len(dedicated) + len(shared) * options.cpu_allocation_ratio
-        return None if host.cores is None else host.cores * options.cpu_allocation_ratio
-
-    def memory(host: Host) -> float | None:
-        if host.memory_gigabytes is None:
-            return None
-        options = options_on(design.cloud, host)
-        usable = max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024)
-        huge = min(usable, options.huge_pages.megabytes / 1024 if options.huge_pages else 0)
-        # Placement applies the ratio to all memory, so below 1 it also limits huge pages.
-        return huge * min(1, options.ram_allocation_ratio) + (usable - huge) * options.ram_allocation_ratio
-
-    return (
-        _Resource("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),
-        _Resource("guest_memory_gigabytes", "memory_gigabytes", "GB of memory", load.guest_memory_gigabytes, memory),
-    )
-
-
-def _unknown(kinds: Iterable[_Resource], hosts: Iterable[Host]) -> Iterable[Finding]:
+def _unknown(kinds: Iterable[Resource], hosts: Iterable[Host]) -> Iterable[Finding]:
     missing: list[str] = []
     loc: tuple[str, ...] = ()
     for kind in kinds:
@@ -166,7 +125,7 @@ def _unknown(kinds: Iterable[_Resource], hosts: Iterable[Host]) -> Iterable[Find
         yield UNKNOWN.found("compute hosts", text, loc)
 
 
-def _overcommitted(kinds: Iterable[_Resource], hosts: tuple[Host, ...]) -> Iterable[Finding]:
+def _overcommitted(kinds: Iterable[Resource], hosts: tuple[Host, ...]) -> Iterable[Finding]:
     """One finding for each host or rack that cannot be evacuated, or for all hosts if even they are too small."""
     parts = _failure_domains(hosts)
     problems: dict[str, list[str]] = {}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
 from fournines.design.checks import Check, Code, Design, Finding
@@ -28,7 +28,8 @@ MISSED = Code(
     "SLO-MISSED",
     "note",
     "the design is predicted to miss its SLO",
-    "The mean yearly downtime of a user-visible service exceeds the error budget of `sla`. This is a note because the "
+    "The mean yearly downtime of a user-visible service exceeds the error budget of `sla`. That counts site outages "
+    "and operator errors; the finding also judges the cloud's own share, without them. This is a note because the "
     "prediction rests on published and assumed failure rates. With more than seven controllers only single points "
     "of failure, common causes and failovers are counted.",
     "Run `nines predict` for the causes, and the fewest changes that would meet the SLO.",
@@ -59,7 +60,8 @@ def too_low(design: Design) -> Iterable[Finding]:
 
 def _missed(design: Design) -> Iterable[Finding]:
     budget_s = (1 - design.cloud.sla) * YEAR_S
-    found = {name: _downtime(Prediction(each, design.cloud)) for name, each in design.analyses.items()}
+    predictions = {name: Prediction(each, design.cloud) for name, each in design.analyses.items()}
+    found = {name: _downtime(each) for name, each in predictions.items()}
     if missed := [name for name, (seconds, _) in found.items() if seconds > budget_s]:
         worst = max(missed, key=found.__getitem__)
         seconds, exact = found[worst]
@@ -67,7 +69,17 @@ def _missed(design: Design) -> Iterable[Finding]:
             f"The SLO of {slo(design.cloud)} is predicted to be missed by {listed(missed)}. "
             f"{worst} uses {'' if exact else 'at least '}{against(seconds, budget_s)}"
         )
+        own = {name: _downtime(predictions[name].own) for name in missed}
+        if own[worst][0] < seconds:
+            why += f". Without site outages and operator errors, the cloud's own share {_own_outcome(own, budget_s)}"
         yield MISSED.found("sla", why, ("sla",))
+
+
+def _own_outcome(found: Mapping[str, tuple[float, bool]], budget_s: float) -> str:
+    worst = max(found, key=found.__getitem__)
+    seconds, exact = found[worst]
+    outcome = "misses it too" if seconds > budget_s else "meets it" if exact else "may meet it"
+    return f"{outcome}: {worst} uses {'' if exact else 'at least '}{against(seconds, budget_s)}"
 
 
 def _downtime(prediction: Prediction) -> tuple[float, bool]:
@@ -75,5 +87,4 @@ def _downtime(prediction: Prediction) -> tuple[float, bool]:
     if len(prediction.cloud.having("control")) <= _EXACT_VOTERS:
         with suppress(NinesError):
             return prediction.downtime_s, True
-    failovers = sum(loss.yearly_s for loss in prediction.losses)
-    return min(YEAR_S, prediction.analysis.unavailability_of_spofs * YEAR_S + failovers), False
+    return min(YEAR_S, prediction.analysis.unavailability_of_spofs * YEAR_S + prediction.recovery_s), False

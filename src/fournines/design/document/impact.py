@@ -12,6 +12,7 @@ from typing import Literal
 
 from fournines.design.checks import Design
 from fournines.design.checks._parts import hosts_by_dependency
+from fournines.design.predict.domains import cuts_off_bmc
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host
 from fournines.model.evacuation import guests_per_host
@@ -38,14 +39,7 @@ class Loss:
         return self.name if self.kind == "shared-disk" else f"{self.kind} {self.name}"
 
     def cuts_off_bmc(self, host: Host) -> bool:
-        if host.bmc is None:
-            return False
-        path = {
-            "rack": (host.rack,),
-            "feed": host.feeds if host.bmc.feeds is None else host.bmc.feeds,
-            "switch": host.switches if host.bmc.switches is None else host.bmc.switches,
-        }
-        return path.get(self.kind) == (self.name,)
+        return cuts_off_bmc(self.kind, self.name, host)
 
     def can_fence(self, hosts: Sequence[Host]) -> bool:
         return all(host.bmc and not self.cuts_off_bmc(host) for host in hosts)

@@ -10,6 +10,7 @@ from functools import cached_property
 from fournines.design.faulttree.cut_sets import CutSet
 from fournines.design.faulttree.importance import Importance
 from fournines.design.faulttree.tree import FaultTree
+from fournines.design.predict.domains import Domains
 from fournines.design.predict.parts import HUMAN_ERROR, SITE, Part
 from fournines.design.predict.rates import Rate, rates
 from fournines.design.predict.structure import Structure, Structures
@@ -24,6 +25,7 @@ class Analysis:
     visible: Visible
     structure: Structure
     rates: Mapping[str, Rate]
+    domains: Domains
 
     @cached_property
     def probabilities(self) -> Mapping[str, float]:
@@ -83,5 +85,6 @@ def analyse(cloud: Cloud) -> Iterator[Analysis]:
     known = rates(cloud)
     everywhere = [part for part in (SITE, HUMAN_ERROR) if known[part.kind].counted]
     structures = Structures(cloud, everywhere)
+    domains = Domains(cloud)
     for visible in self_hosted(cloud):
-        yield Analysis(visible, structures.of(visible), known)
+        yield Analysis(visible, structures.of(visible), known, domains)

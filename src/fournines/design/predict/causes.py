@@ -12,8 +12,10 @@ from dataclasses import dataclass, replace
 
 from fournines.design.faulttree.streams import YEAR_S
 from fournines.design.predict.analysis import Analysis
+from fournines.design.predict.delays import Delay
 from fournines.design.predict.failovers import Loss
 from fournines.design.predict.parts import Part
+from fournines.design.predict.rates import OUTSIDE
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +28,8 @@ class Cause:
     """Names of the basic events involved; empty for a failover."""
     service: str = ""
     """The one that fails over."""
+    outside: bool = False
+    """A site outage or an operator error."""
 
 
 def causes(analysis: Analysis, losses: Iterable[Loss], more: Iterable[Cause] = ()) -> Sequence[Cause]:
@@ -34,6 +38,14 @@ def causes(analysis: Analysis, losses: Iterable[Loss], more: Iterable[Cause] = (
     if (total := math.fsum(cause.yearly_s for cause in found)) > YEAR_S:
         found = [replace(cause, yearly_s=cause.yearly_s * YEAR_S / total) for cause in found]
     return tuple(sorted((cause for cause in found if cause.yearly_s > 0), key=lambda cause: -cause.yearly_s))
+
+
+def of_delays(delays: Iterable[Delay]) -> Iterable[Cause]:
+    """One for each description."""
+    seconds: dict[tuple[str, str], float] = {}
+    for each in delays:
+        seconds[each.what, each.fix] = seconds.get((each.what, each.fix), 0.0) + each.yearly_s
+    return [Cause(what, yearly_s, fix) for (what, fix), yearly_s in seconds.items()]
 
 
 def _structure(analysis: Analysis) -> Iterable[Cause]:
@@ -49,12 +61,13 @@ def _structure(analysis: Analysis) -> Iterable[Cause]:
                 shares.setdefault(_describe(parts[name], name in spof, analysis), {})[name] = weight
         total = math.fsum(weights.values())
         for (what, fix), each in shares.items():
-            yield Cause(what, unavailability * YEAR_S * math.fsum(each.values()) / total, fix, tuple(each))
+            yearly_s = unavailability * YEAR_S * math.fsum(each.values()) / total
+            yield Cause(what, yearly_s, fix, tuple(each), outside=parts[next(iter(each))].kind in OUTSIDE)
 
 
 def _describe(part: Part, spof: bool, analysis: Analysis) -> tuple[str, str]:
     """The (description, fix) under which the part is grouped with similar ones."""
-    if part.kind in ("site", "operator"):
+    if part.kind in OUTSIDE:
         return part.name, _GLOBAL_FIXES[part.kind]
     repair = f"shorten repairs (rates.{part.rates(analysis.rates)[0].kind}.repair_hours)"
     if part.kind == "group":
@@ -79,8 +92,8 @@ _SPOF_FIXES = {
     "switch": "add a second switch to the hosts that have only this one",
 }
 _GLOBAL_FIXES = {
-    "site": "add a second region at another site",
-    "operator": "review changes, and rehearse them in a lab",
+    "site": "make site outages rarer or shorter (rates.site)",
+    "operator": "review changes, and rehearse them in a lab (rates.operator)",
 }
 
 

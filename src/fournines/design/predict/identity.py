@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import replace
 
 from fournines.design.faulttree.streams import Fixed, Stream
+from fournines.design.predict.delays import until
 from fournines.design.predict.rates import rates
 from fournines.design.predict.visible import Visible, hard_dependencies, self_hosted
 from fournines.model.cloud import Cloud
@@ -26,7 +26,7 @@ def until_promotion(cloud: Cloud, outage: Stream) -> Stream:
     if cloud.keystone_pair is None or not outage.mean_s:
         return outage
     limit, mean = promotion_s(cloud), outage.mean_s
-    capped = min(mean, limit) if isinstance(outage.spread, Fixed) else -mean * math.expm1(-limit / mean)
+    capped = min(mean, limit) if isinstance(outage.spread, Fixed) else until(limit, mean)
     return replace(outage, mean_s=capped)
 
 

@@ -1,4 +1,8 @@
-"""The predicted yearly downtime of each user-visible service, and its causes."""
+"""The predicted yearly downtime of each user-visible service, and its causes.
+
+A prediction is of the whole downtime. Its `own` is the cloud's own share: the same without site outages and operator
+errors.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +16,11 @@ from fournines.design.faulttree.importance import fussell_vesely
 from fournines.design.faulttree.streams import YEAR_S, Exponential, Fixed, Stream
 from fournines.design.predict import identity
 from fournines.design.predict.analysis import Analysis, analyse
-from fournines.design.predict.causes import Cause, causes
+from fournines.design.predict.causes import Cause, causes, of_delays
+from fournines.design.predict.delays import Delay, delays
 from fournines.design.predict.failovers import Loss, losses
 from fournines.design.predict.outages import outages
+from fournines.design.predict.rates import OUTSIDE
 from fournines.design.predict.remarks import remarks
 from fournines.model.cloud import Cloud
 from fournines.model.derived import per_cloud
@@ -34,6 +40,8 @@ class Prediction:
     cloud: Cloud
     years: int = YEARS
     seed: int = 0
+    own_only: bool = False
+    """This is the `own` of another prediction."""
 
     @property
     def name(self) -> str:
@@ -45,12 +53,24 @@ class Prediction:
         return tuple(losses(self.analysis, self.cloud))
 
     @cached_property
+    def delays(self) -> Sequence[Delay]:
+        """Queues, waits for an operator, and the failovers after the loss of shared parts."""
+        return delays(self.analysis, self.cloud, self.losses)
+
+    @cached_property
+    def own(self) -> Prediction:
+        known = self.analysis.rates
+        without = {**known, **{kind: replace(known[kind], counted=False) for kind in OUTSIDE}}
+        return replace(self, analysis=replace(self.analysis, rates=without), own_only=True)
+
+    @cached_property
     def keystone(self) -> Prediction | None:
         """Token issuance in the identity region, if this service needs it. Regions fail independently."""
         provider = self.cloud.identity
         if provider is None or not identity.depends(self.cloud, self.analysis.visible):
             return None
-        return Prediction(_tokens(provider), provider)
+        tokens = _tokens(provider)
+        return tokens.own if self.own_only else tokens
 
     @property
     def keystone_outages(self) -> Sequence[Stream]:
@@ -65,10 +85,14 @@ class Prediction:
             return math.fsum(each.per_year * each.mean_s for each in self.keystone_outages)
         return self.keystone.downtime_s if self.keystone else 0
 
+    @property
+    def delay_streams(self) -> Sequence[Stream]:
+        return [Stream(each.what, each.per_year, each.mean_s, cause=each.kind) for each in self.delays]
+
     @cached_property
     def streams(self) -> Sequence[Stream]:
         """Every source of outages."""
-        found = [*outages(self.analysis), *self.keystone_outages]
+        found = [*outages(self.analysis), *self.keystone_outages, *self.delay_streams]
         for loss in self.losses:
             what = f"{loss.service}: lost {loss.what}"
             yearly = loss.per_year * loss.share
@@ -80,8 +104,12 @@ class Prediction:
     @cached_property
     def downtime_s(self) -> float:
         """Mean seconds of downtime per year, computed analytically."""
-        own = self.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in self.losses)
-        return min(YEAR_S, own + self.keystone_downtime_s)
+        return min(YEAR_S, self.analysis.unavailability * YEAR_S + self.recovery_s + self.keystone_downtime_s)
+
+    @property
+    def recovery_s(self) -> float:
+        """The part of `downtime_s` that passes in failovers and delays."""
+        return math.fsum(each.yearly_s for each in (*self.losses, *self.delays))
 
     @property
     def availability(self) -> float:
@@ -108,7 +136,7 @@ class Prediction:
     @cached_property
     def causes(self) -> Sequence[Cause]:
         """Largest first."""
-        more: list[Cause] = []
+        more = [*of_delays(self.delays)]
         if other := self.keystone:
             fix = f"improve token issuance there: nines predict {other.cloud.name}"
             more.append(Cause(f"Keystone in {other.cloud.region}", self.keystone_downtime_s, fix))
@@ -124,6 +152,11 @@ class Prediction:
             "p_sla_met": years.p_met,
             "sla_met": self.sla_met,
             "sla": self.cloud.sla,
+            "own": {
+                "availability": self.own.availability,
+                "downtime_minutes_per_year": self.own.downtime_s / 60,
+                "sla_met": self.own.sla_met,
+            },
             "p_sla_met_interval_95": list(years.interval_95),
             "p50_minutes": years.p50_s / 60,
             "p90_minutes": years.p90_s / 60,
@@ -143,7 +176,7 @@ class Prediction:
     def importance(self) -> Mapping[Cause, tuple[float, float]]:
         """Cause -> (the highest Birnbaum importance of its parts, their joint Fussell-Vesely importance).
 
-        Failovers are omitted, since they are in no cut set.
+        Failovers and delays are omitted, since they are in no cut set.
         """
         birnbaum = self.analysis.importance.birnbaum
         found = [cause for cause in self.causes if cause.parts]
@@ -167,8 +200,17 @@ class Prediction:
 
 
 @per_cloud
-def _tokens(cloud: Cloud) -> Analysis:
-    return next(each for each in analyse(cloud) if each.visible.name == "token")
+def _tokens(cloud: Cloud) -> Prediction:
+    return next(each for each in predict(cloud) if each.name == "token")
+
+
+def attainable_sla(predictions: Iterable[Prediction]) -> float:
+    """The highest SLO that all these services meet, as a fraction. Its unavailability is rounded up to two digits."""
+    down = max((each.downtime_s / YEAR_S for each in predictions), default=0.0)
+    if not down:
+        return 1.0
+    digits = 1 - math.floor(math.log10(down))
+    return max(0.0, round(1 - math.ceil(down * 10**digits) / 10**digits, digits))
 
 
 def predict(cloud: Cloud, *, years: int = YEARS, seed: int = 0) -> Iterator[Prediction]:
@@ -179,11 +221,14 @@ def predict(cloud: Cloud, *, years: int = YEARS, seed: int = 0) -> Iterator[Pred
 
 def as_json(cloud: Cloud, found: Iterable[Prediction]) -> dict[str, Any]:
     """The output of `nines predict --json`."""
-    services = [each.as_json() for each in found]
+    predictions = list(found)
+    services = [each.as_json() for each in predictions]
     return {
         "cloud": cloud.name,
         "sla": cloud.sla,
         "services": services,
         "remarks": remarks(cloud),
         "sla_met": all(each["sla_met"] for each in services),
+        "own_sla_met": all(each.own.sla_met for each in predictions),
+        "attainable_sla": attainable_sla(predictions),
     }

@@ -13,6 +13,8 @@ from ruamel.yaml import YAML
 from fournines.model.cloud import Cloud
 
 YEAR_HOURS = 8760.0
+OUTSIDE = ("site", "operator")
+"""The kinds that are not the cloud's own: nothing in its design masks them."""
 Figure = Literal["per_year", "coverage", "repair_hours", "beta"]
 
 
@@ -67,6 +69,8 @@ _RANGES: Mapping[Figure, str] = {"per_year": "range", "repair_hours": "repair_ra
 
 def ranges_of(kind: str) -> Mapping[Figure, str]:
     """Each parameter of that kind that has an uncertainty range -> the name of the range's field."""
+    if kind == "bmc":
+        return {"beta": "beta_range"}
     return {"coverage": "range", "repair_hours": "repair_range"} if kind == "failover" else _RANGES
 
 

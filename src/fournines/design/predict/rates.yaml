@@ -6,7 +6,7 @@
 #   restart_seconds  mean time to recover, for the fraction `coverage` of failures that recover automatically
 #   beta             common-cause fraction: failures that hit a whole group at once (hardware: all hosts; system: the
 #                    hosts of a role; the members of a service; the feeds; the switches), such as a shared software bug
-#   counted          whether predictions include it; try `nines predict --set rates.site.counted=true`
+#   counted          whether predictions include it: all do by default
 #   range            [low, high] failures per year, for the sensitivity analysis and the report's Monte Carlo draws
 #   repair_range     [low, high] of repair_hours, for the sensitivity analysis
 #   beta_range       [low, high] of beta, likewise. Both are assumed, except for the three-day repair and the common
@@ -99,20 +99,28 @@ switch:
   date: 2011-08
 
 failover:
-  what: the success rate of failovers, and the outage after a failed one
+  what: the success rate of failovers, and an operator's response time
   coverage: 0.99
-  repair_hours: 0.5  # an operator is paged, diagnoses the failure and repairs it
+  repair_hours: 0.5  # an operator is paged, finds the cause, and repairs it or runs `nines lost` or `nines promote`
   range: [0.9, 0.999]
   repair_range: [0.1, 2]
   basis: assumed
   source: no failure in 50 drills gives a mean of 0.99 (Jeffreys prior); run `nines drill` to justify more
   date: 2026-11
 
+bmc:
+  what: hardware failures that take the host's BMC too
+  repair_hours: 0  # the host's own repair applies
+  beta: 0.1
+  beta_range: [0.02, 0.3]
+  basis: assumed
+  source: a BMC sits on its host's mainboard and draws on its power supplies; one hardware failure in ten is taken to be theirs
+  date: 2027-01
+
 site:
   what: the whole site
   per_year: 0.25
   repair_hours: 2
-  counted: false
   range: [0.1, 0.5]
   repair_range: [1, 24]
   basis: published
@@ -123,7 +131,6 @@ operator:
   what: a major human error that stops the cloud
   per_year: 0.17
   repair_hours: 2
-  counted: false
   range: [0.05, 0.5]
   repair_range: [0.5, 8]
   basis: published

@@ -5,8 +5,10 @@ from __future__ import annotations
 from fournines.design.predict import identity
 from fournines.design.predict.placement_groups import LARGE
 from fournines.design.predict.racks import unfenceable_racks
+from fournines.design.predict.rates import rates
 from fournines.design.predict.visible import offered, self_hosted
 from fournines.model.cloud import Cloud
+from fournines.model.evacuation import guests_per_host
 from fournines.services.ceph.options import options as ceph_options
 
 
@@ -24,11 +26,8 @@ def remarks(cloud: Cloud) -> list[str]:
             f"{undeclared} of {len(cloud.hosts)} hosts have no declared rack, feeds or switches (nines explain "
             "DOMAIN-UNKNOWN). Their shared failures are not counted, so the figures are optimistic."
         )
-    if unfenceable_racks(cloud):
-        found.append(
-            "The guests of a lost rack stay down until an operator confirms that its hosts are off (nines explain "
-            "FENCE-RACK). The figure for one running guest does not count that wait."
-        )
+    if rates(cloud)["failover"].counted:
+        found += _recovery(cloud)
     if public := [each.network for each in cloud.public_vips if each.network != "management"]:
         found.append(
             f"Customers reach the APIs through the {public[0]} network. Its gateway and the routers beyond it are not "
@@ -50,6 +49,25 @@ def remarks(cloud: Cloud) -> list[str]:
     unpredicted = [each for each in offered(cloud) if each not in self_hosted(cloud)]
     if others := [each.name for each in unpredicted if not identity.depends(cloud, each)]:
         found.append(f"No prediction for externally operated services: {', '.join(others)}.")
+    return found
+
+
+def _recovery(cloud: Cloud) -> list[str]:
+    """The assumptions behind the waits for an operator and the evacuations."""
+    minutes = rates(cloud)["failover"].repair_hours * 60
+    found = [
+        f"An operator is taken to respond in {minutes:g} minutes (rates.failover.repair_hours): to a failed failover, "
+        "and wherever the cloud waits for `nines lost`."
+    ]
+    if unfenceable_racks(cloud):
+        found[0] += " The guests of a lost rack wait that long (nines explain FENCE-RACK)."
+    if "instance-ha" in cloud.services and len(cloud.having("compute")) > 1:
+        guests = guests_per_host(cloud)
+        seconds = cloud.timers.guest_failover(guests)
+        found.append(
+            f"A compute host is taken to run {guests} guest{'s' if guests > 1 else ''} (load.guests), so its "
+            f"evacuation takes up to {seconds:.0f} s."
+        )
     return found
 
 

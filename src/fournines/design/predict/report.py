@@ -18,7 +18,8 @@ from fournines.design.predict.verdict import rounded_down, slo
 from fournines.model.cloud import Cloud
 
 CAUSES = 3
-"""Causes shown for each service."""
+"""The cloud's own causes shown for each service."""
+_OUTSIDE_FIX = "no design masks these: make them rarer or shorter (rates.site, rates.operator)"
 _NO_BREAK = "\N{NO-BREAK SPACE}"
 
 
@@ -53,14 +54,18 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
             lines += wrap(f"the same for {', '.join(cells)}", width, initial_indent="  ", subsequent_indent="  ")
     lines += [
         "",
+        "These figures count all downtime. A service's own share, below, leaves out site",
+        "outages and operator errors.",
         "P(SLO met): share of simulated years within the budget, if the rates are right",
         "p50, p90, p95: percentiles of yearly downtime, in minutes",
         "",
     ]
-    remedies = dict.fromkeys(cause.fix for each in predictions for cause in each.causes[:CAUSES])
+    remedies = dict.fromkeys(cause.fix for each in predictions for cause in main_causes(each))
     letters = dict(zip(remedies, _letters(), strict=False))
     for each in predictions:
-        lines.append(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
+        whole = f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year"
+        own = f"own share {each.own.downtime_s / 60:.1f}, {'met' if each.own.sla_met else 'NOT met'}"
+        lines += [f"{whole}; {own}"] if len(whole) + len(own) + 2 <= width else [f"{whole};", f"  {own}"]
         lines += breakdown(each, width, letters)
     lines += ["", "Fixes:"]
     for fix, letter in letters.items():
@@ -90,9 +95,20 @@ def _by_service(failovers: Iterable[Cause]) -> str:
     return ", ".join(f"{name}{_NO_BREAK}{minutes[name]:.2f}" for name in sorted(minutes, key=lambda it: -minutes[it]))
 
 
+def main_causes(prediction: Prediction) -> list[Cause]:
+    """Site outages and operator errors as one cause, then the largest of the cloud's own."""
+    found = [cause for cause in prediction.causes if not cause.outside][:CAUSES]
+    outside = [cause for cause in prediction.causes if cause.outside]
+    if len(outside) > 1:
+        seconds = math.fsum(cause.yearly_s for cause in outside)
+        outside = [Cause("site outages and operator errors", seconds, _OUTSIDE_FIX, outside=True)]
+    return [*outside, *found]
+
+
 def breakdown(prediction: Prediction, width: int = 80, letters: Mapping[str, str] | None = None) -> list[str]:
     """The main causes, then the others in two sums. The printed minutes add up to the service's downtime."""
-    main, rest = prediction.causes[:CAUSES], prediction.causes[CAUSES:]
+    main = main_causes(prediction)
+    rest = [cause for cause in prediction.causes if not cause.outside][CAUSES:]
     rows = [(cause.yearly_s, cause.what + (f" [{letters[cause.fix]}]" if letters else "")) for cause in main]
     failovers, outages = [it for it in rest if it.service], [it for it in rest if not it.service]
     for what, found in ((f"other failovers: {_by_service(failovers)}", failovers), ("other outages", outages)):
@@ -140,7 +156,11 @@ def assumptions(rates: Iterable[Rate], width: int = 80) -> list[str]:
     """The closing paragraph: which rates are assumed, and which are not counted."""
     known = list(rates)
     assumed = [rate.kind for rate in known if rate.basis == "assumed" and rate.counted]
-    left_out = [f"{rate.what} ({rate.per_year:g} per year)" for rate in known if not rate.counted]
+    left_out = [
+        f"{rate.what} ({rate.per_year:g} per year)" if rate.per_year else rate.what
+        for rate in known
+        if not rate.counted
+    ]
     summary = [
         f"Based on the rates in `nines predict --rates`. Assumed, with no published source: {', '.join(assumed)}."
         if assumed
@@ -194,7 +214,9 @@ def rates_table(rates: Iterable[Rate], width: int = 80) -> list[str]:
             f" ({rate.coverage:.0%} restart in {rate.restart_seconds:g} s)" if rate.restart_seconds else ""
         )
         if rate.kind == "failover":
-            summary = f"{rate.coverage:.1%} succeed, otherwise MTTR {rate.repair_hours:g} h"
+            summary = f"{rate.coverage:.1%} succeed; an operator responds in {rate.repair_hours:g} h"
+        elif rate.kind == "bmc":
+            summary = f"common cause (beta) {rate.beta:.0%}"
         else:
             summary = f"failure rate {rate.per_year:g} per year, MTTR {mttr}, common cause (beta) {rate.beta:.0%}"
         lines += [f"{rate.kind}: {rate.what}" + ("" if rate.counted else " (not counted)")]

@@ -12,7 +12,7 @@ from fournines.design.predict.prediction import Prediction
 class Change:
     """One decision of the operator."""
 
-    kind: Literal["host", "rack", "feed", "switch", "bmc", "service", "timer", "repair"]
+    kind: Literal["host", "rack", "feed", "switch", "bmc", "service", "timer", "repair", "site"]
     what: str
     edits: tuple[str, ...]
     """Arguments of `--set`. The names and addresses of new equipment are placeholders."""

@@ -2,6 +2,9 @@
 
 A greedy pass finds some combination, and an exhaustive pass then tries all that are no larger. The work is limited by a
 count, not by the clock, so the result is the same on every machine.
+
+The design comes first. If it cannot meet the SLO alone, the search runs for the best plausible site, whose rates are
+then raised as far as the SLO allows.
 """
 
 from __future__ import annotations
@@ -14,10 +17,12 @@ from itertools import combinations
 from typing import cast
 
 from fournines.design.checks import Design, catalogue
+from fournines.design.faulttree.streams import YEAR_S
 from fournines.design.predict.analysis import Analysis
 from fournines.design.predict.prediction import Prediction
-from fournines.design.predict.rates import rates
+from fournines.design.predict.rates import OUTSIDE, rates
 from fournines.design.remedies.change import Change, Remedies, Remedy
+from fournines.design.remedies.site import Site
 from fournines.design.remedies.topology import RULES, File
 from fournines.design.remedies.tuning import Setting, settings
 from fournines.errors import NinesError
@@ -50,21 +55,26 @@ def remedies(predictions: Sequence[Prediction], document: Document, load: Load) 
     if all(each.sla_met for each in predictions):
         return None
     search = _Search(predictions, document, load)
+    site = Site.best(predictions[0].cloud)
+    if site is None or search.unavoidable_s() <= predictions[0].budget_s:
+        found = _fewest(search)
+        if site is None or found.options[0].worst.sla_met:
+            return found
+    return _fewest(_Search(site.predicted(predictions), document, load, site))
+
+
+def _fewest(search: _Search) -> Remedies:
+    if search.meets(()):
+        return Remedies((search.remedy(()),), fewest=True)
     closest = search.greedy()
     met = search.meets(closest)
     plans, fewest = search.exhaustive(len(closest) if met else len(search.settings) + len(RULES))
     if not plans and not met:
         return Remedies((search.remedy(closest),), fewest=False)
-    plans.sort(key=lambda plan: _rank(search.remedy(plan)))
+    plans.sort(key=search.rank)
     # Alternatives to a long plan mostly repeat it.
     shown = [plan for plan in plans if len(plan) <= 2][:_OPTIONS] or plans[:1] or [closest]
     return Remedies(tuple(search.remedy(search.relaxed(plan)) for plan in shown), fewest)
-
-
-def _rank(remedy: Remedy) -> tuple[int, int, float]:
-    """A timer or a cable can be changed today, a host must be bought, and a repair time is only an intention."""
-    kinds = [change.kind for change in remedy.changes]
-    return kinds.count("repair"), kinds.count("host"), remedy.worst.downtime_s
 
 
 @dataclass(frozen=True)
@@ -87,8 +97,12 @@ class _Variant:
 
 
 class _Search:
-    def __init__(self, predictions: Sequence[Prediction], document: Document, load: Load) -> None:
+    def __init__(
+        self, predictions: Sequence[Prediction], document: Document, load: Load, site: Site | None = None
+    ) -> None:
+        """With a `site`, the predictions are at its rates, and it is part of every remedy."""
         cloud = predictions[0].cloud
+        self._site = site
         self.settings: _Plan = tuple(settings(cloud))
         self._load, self._budget_s, self._hosts = load, predictions[0].budget_s, len(cloud.hosts)
         self._names = [each.name for each in sorted(predictions, key=lambda each: -each.downtime_s)]
@@ -98,6 +112,14 @@ class _Search:
             ((), frozenset(), each.name): each.analysis for each in predictions
         }
         self._work = 0
+
+    def unavoidable_s(self) -> float:
+        """A lower bound on the worst service's downtime after any plan: no rule removes a common cause."""
+        analysis = next(self._predict(self._base, self.settings)).analysis
+        common = (
+            name for name in analysis.structure.spofs if analysis.structure.parts[name].kind in ("group", *OUTSIDE)
+        )
+        return YEAR_S * (1 - math.prod(1 - analysis.probabilities[name] for name in common))
 
     def greedy(self) -> _Plan:
         """Lower every setting, add the most helpful rules until the SLO is met, then drop what is not needed."""
@@ -142,10 +164,20 @@ class _Search:
                 plan = next(filter(self.meets, milder), plan)
         return plan
 
+    def rank(self, plan: _Plan) -> tuple[int, int, float]:
+        """A timer or a cable can be changed today, a host must be bought, and a repair time is only an intention."""
+        variant = self._variant(_rules(plan)) or self._base
+        return len(_repairs(plan)), sum(change.kind == "host" for change in variant.changes), self.downtime(plan)
+
     def remedy(self, plan: _Plan) -> Remedy:
         variant = self._variant(_rules(plan)) or self._base
         changes = (*variant.changes, *(each.change for each in plan if isinstance(each, Setting)))
-        return Remedy(changes, max(self._predict(variant, plan), key=lambda each: each.downtime_s))
+        predictions = list(self._predict(variant, plan))
+        if self._site:
+            site = self._site.relaxed(predictions)
+            changes = (site.change, *changes)
+            predictions = site.predicted(predictions)
+        return Remedy(changes, max(predictions, key=lambda each: each.downtime_s))
 
     def meets(self, plan: _Plan) -> bool:
         return self._within(plan, self._budget_s)
@@ -178,6 +210,8 @@ class _Search:
 
     def _predict(self, variant: _Variant, plan: _Plan) -> Iterator[Prediction]:
         cloud, rules, repairs = variant.design.cloud, _rules(plan), _repairs(plan)
+        if self._site:
+            cloud = self._site.apply(cloud)
         for move in plan:
             if isinstance(move, Setting):
                 cloud = move.apply(cloud)

@@ -19,15 +19,20 @@ def text(found: Remedies, width: int = 80) -> list[str]:
         head = f"Meeting the SLO takes {number}:"
     else:
         head = f"Meeting the SLO takes at most {number} (not all combinations were tried):"
+    if any(change.kind == "site" for change in first.changes):
+        head = f"At these rates the SLO is out of reach for one site, whichever design was tried. {head}"
     lines = wrap(head, width)
     omitted = False
     for option in found.options:
         lines += [] if option is first else ["or:"]
         for change in option.changes:
             lines += wrap(change.what, width, initial_indent="  - ", subsequent_indent="    ", break_on_hyphens=False)
-            flags = "      " + " ".join(f"--set {shlex.quote(edit)}" for edit in change.edits)
-            omitted |= len(flags) > width
-            lines += [flags] if len(flags) <= width else []
+            flags = [f"--set {shlex.quote(edit)}" for edit in change.edits]
+            rows = [f"      {row}" for row in (flags if change.kind == "site" else [" ".join(flags)])]
+            if max(map(len, rows)) <= width:
+                lines += rows
+            else:
+                omitted = True
         worst = option.worst
         lines.append(f"  worst service then: {worst.name}, {against(worst.downtime_s, worst.budget_s)}")
     if not first.worst.sla_met:

@@ -8,7 +8,7 @@ from typing import Literal
 
 from fournines.design.checks import Design
 from fournines.design.checks.timing import BUDGET, TimingCheck
-from fournines.design.predict.rates import defaults, rates
+from fournines.design.predict.rates import OUTSIDE, defaults, rates
 from fournines.design.remedies.change import Change
 from fournines.model.cloud import Cloud
 from fournines.model.timers import LAB, Timers
@@ -19,9 +19,7 @@ _REPAIRS = {
     "system": "recover a crashed host",
     "daemon": "repair a daemon that does not restart",
     "disk": "recover a lost disk's data",
-    "failover": "repair a failed failover",
-    "operator": "undo a major human error",
-    "site": "recover from a site outage",
+    "failover": "have an operator respond",
 }
 
 
@@ -67,7 +65,7 @@ def settings(cloud: Cloud) -> Iterator[Setting]:
             yield Setting("timer", name, now, tuple(values))
     for kind, rate in rates(cloud).items():
         hours = tuple(each for each in _HOURS if defaults()[kind].repair_hours / 2 <= each < rate.repair_hours)
-        if hours and rate.counted:
+        if hours and rate.counted and kind not in OUTSIDE:
             yield Setting("repair", kind, rate.repair_hours, hours)
 
 

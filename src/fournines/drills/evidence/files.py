@@ -155,6 +155,12 @@ class CauseFile(_File):
     fix: str | None = None
 
 
+class OwnShareFile(_File):
+    availability: float
+    downtime_minutes_per_year: float
+    sla_met: bool
+
+
 class PredictedFile(_File):
     """One user-visible service from `nines predict --json`."""
 
@@ -162,6 +168,8 @@ class PredictedFile(_File):
     availability: float
     downtime_minutes_per_year: float
     p_sla_met: float | None = None
+    own: OwnShareFile | None = None
+    """None in older evidence, whose figures by default left out site outages and operator errors."""
     causes: tuple[CauseFile, ...] = ()
 
 

@@ -54,8 +54,8 @@ class Rate(Model):
 
 
 class Takeover(Rate):
-    """The probability that a failover succeeds (`coverage`), and the outage when it fails (`repair_hours`). Only these
-    two keys, their ranges and `counted` apply."""
+    """The probability that a failover succeeds (`coverage`), and an operator's response time (`repair_hours`). Only
+    these two keys, their ranges and `counted` apply."""
 
     @field_validator("range")
     @classmethod
@@ -73,6 +73,17 @@ class Takeover(Rate):
                 "repair_hours instead"
             )
         return value
+
+
+class BmcRate(Model):
+    """The hardware failures that take the host's BMC too."""
+
+    beta: Fraction | None = None
+    """Their fraction of all hardware failures."""
+    beta_range: Annotated[tuple[Fraction, Fraction], AfterValidator(_ordered)] | None = None
+    """Uncertainty range [low, high] of `beta`."""
+    counted: bool | None = None
+    """Whether predictions include them."""
 
 
 class Rates(Model):
@@ -93,8 +104,11 @@ class Rates(Model):
     switch: Rate | None = None
     """Failures of one top-of-rack switch."""
     failover: Takeover | None = None
-    """The probability that a failover succeeds, and the outage when it fails."""
+    """The probability that a failover succeeds, and an operator's response time: to a failed failover, and wherever the
+    cloud waits for `nines lost` or `nines promote`."""
+    bmc: BmcRate | None = None
+    """Hardware failures that take the host's BMC too, so that it cannot be fenced."""
     site: Rate | None = None
-    """Outages of the whole site. Not counted by default."""
+    """Outages of the whole site, until the cloud serves again. Not part of the cloud's own share."""
     operator: Rate | None = None
-    """Major operator errors that take the cloud down. Not counted by default."""
+    """Major operator errors that take the cloud down. Not part of the cloud's own share."""

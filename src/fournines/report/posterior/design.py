@@ -42,7 +42,7 @@ def _model(prediction: Prediction) -> Model:
         analysis.visible.title,
         analysis.visible.column,
         prediction.budget_s,
-        (*outages(analysis), *prediction.keystone_outages),
+        (*outages(analysis), *prediction.keystone_outages, *prediction.delay_streams),
         tuple(_takeover(loss, prediction) for loss in prediction.losses),
         tuple(_cut(found, parts, cloud, kinds) for found in analysis.likeliest(CUTS)),
     )

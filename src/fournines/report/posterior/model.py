@@ -66,7 +66,7 @@ class Model:
     budget_s: float
     """The downtime that the SLO allows in a year."""
     outages: tuple[Stream, ...]
-    """Outages from too few parts being up; see `fournines.design.predict.outages`."""
+    """Those that no drill measures: from too few parts being up, and the delays; see `fournines.design.predict`."""
     takeovers: tuple[Takeover, ...]
     cuts: tuple[Cut, ...]
     """Most likely first; a long list is truncated."""

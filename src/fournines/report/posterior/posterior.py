@@ -79,7 +79,9 @@ def posterior(
     drills = trials(found)
     counts = counted or {}
     known = {
-        kind: event_rate(rate, counts.get(kind)) for kind, rate in rates.items() if rate.counted and kind != "failover"
+        kind: event_rate(rate, counts.get(kind))
+        for kind, rate in rates.items()
+        if rate.counted and kind not in ("failover", "bmc")
     }
     comparable = _comparable(drills, configuration)
     takeovers = {each.key: each for model in design.models for each in model.takeovers}

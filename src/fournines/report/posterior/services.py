@@ -18,10 +18,11 @@ from typing import Any
 
 import numpy as np
 
+from fournines.design.predict.rates import OUTSIDE
 from fournines.report.posterior.figure import Figure, Reals, rounded
 from fournines.report.posterior.model import Model
 from fournines.report.posterior.takeovers import TakeoverEvidence, assumed
-from fournines.report.posterior.years import Outages, within
+from fournines.report.posterior.years import Outages, within, within_each
 
 Key = tuple[str, str]
 """Identifies a takeover: the service, and `hosts` or `daemons`."""
@@ -41,7 +42,7 @@ class Worlds:
 
     def factor(self, kinds: Mapping[str, float]) -> Reals:
         """The factor for a frequency that has these shares by kind of rate."""
-        parts = [share * self.factors[kind] for kind, share in kinds.items()]
+        parts = [share * self.factors.get(kind, np.ones(self.count)) for kind, share in kinds.items()]
         return np.sum(parts, axis=0) if parts else np.ones(self.count)
 
 
@@ -71,6 +72,8 @@ class Service:
     """The downtime that the SLO allows in a year."""
     met: Figure
     """P(yearly downtime <= budget), over worlds."""
+    own_met: Figure
+    """The same for the cloud's own share: without site outages and operator errors."""
     met_assumed: float
     """The prior: the same probability from the rates file alone, without drills."""
     minutes: Figure
@@ -86,6 +89,7 @@ class Service:
             "title": self.title,
             "budget_minutes": rounded(self.budget_s / 60),
             "p_within_budget": self.met.as_json(),
+            "p_own_within_budget": self.own_met.as_json(),
             "p_if_nothing_were_drilled": rounded(self.met_assumed),
             "mean_minutes_per_year": self.minutes.as_json(),
             "influences": [each.as_json() for each in self.influences],
@@ -95,8 +99,11 @@ class Service:
 
 def service(model: Model, worlds: Worlds, bases: Mapping[str, str]) -> Service:
     """`bases` maps each kind of rate to its basis in the rates file: `published`, `assumed`, ..."""
-    sources = [*_structure(model, worlds)]
-    prior_sources = list(sources)
+    sources: list[Outages] = []
+    outside: list[Outages] = []
+    for stream, outages in zip(model.outages, _structure(model, worlds), strict=True):
+        (outside if stream.cause in OUTSIDE else sources).append(outages)
+    prior_sources = [*sources, *outside]
     drawn: list[tuple[str, bool, Reals]] = []
     kinds = {kind for cut in model.cuts for part in cut.kinds for kind in part}
     for takeover in model.takeovers:
@@ -116,13 +123,14 @@ def service(model: Model, worlds: Worlds, bases: Mapping[str, str]) -> Service:
         drawn.append((f"coverage of {label}", observed.assumed, coverage))
         drawn.append((f"seconds of {label}", observed.assumed, seconds))
     drawn += [(f"rate of {kind}", bases.get(kind) == "assumed", worlds.factors[kind]) for kind in sorted(kinds)]
-    met = within(sources, model.budget_s, worlds.count)
-    minutes = sum((each.per_year * each.mean_s for each in sources), np.zeros(worlds.count)) / 60
+    own_met, met = within_each([sources, outside], model.budget_s, worlds.count)
+    minutes = sum((each.per_year * each.mean_s for each in (*sources, *outside)), np.zeros(worlds.count)) / 60
     return Service(
         model.name,
         model.title,
         model.budget_s,
         Figure.of(met),
+        Figure.of(own_met),
         float(within(prior_sources, model.budget_s, worlds.count).mean()),
         Figure.of(minutes),
         tuple(_influences(drawn, met)),
@@ -131,7 +139,7 @@ def service(model: Model, worlds: Worlds, bases: Mapping[str, str]) -> Service:
 
 
 def _structure(model: Model, worlds: Worlds) -> Iterator[Outages]:
-    """The outages from too few parts being up."""
+    """The outages that no drill measures, in the model's order."""
     multi_part = _multi_part_factor(model, worlds)
     for each in model.outages:
         factor = worlds.factor({each.cause: 1.0}) if each.cause else multi_part

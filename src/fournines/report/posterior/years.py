@@ -16,6 +16,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
 from fournines.report.posterior.figure import Reals
 
@@ -42,18 +43,32 @@ class Outages:
 
 def within(sources: Sequence[Outages], budget_s: float, worlds: int) -> Reals:
     """P(yearly downtime <= `budget_s`) in each world. Raises ValueError for a negative budget."""
+    return within_each([sources], budget_s, worlds)[0]
+
+
+def within_each(groups: Sequence[Sequence[Outages]], budget_s: float, worlds: int) -> Reals:
+    """`within` for the first group, the first two, and so on: one row for each."""
     if budget_s < 0:
         raise ValueError(f"negative budget of {budget_s} s")
     if budget_s < MIN_BUDGET_S:
-        return np.exp(-sum((each.per_year * (each.mean_s > 0) for each in sources), np.zeros(worlds)))
-    found = [_chunk(sources, budget_s / STEPS, slice(at, min(at + _CHUNK, worlds))) for at in range(0, worlds, _CHUNK)]
-    return np.concatenate([np.zeros(0), *found])
+        rates = [sum((each.per_year * (each.mean_s > 0) for each in group), np.zeros(worlds)) for group in groups]
+        return np.exp(-np.cumsum(rates, axis=0))
+    found = np.zeros((len(groups), worlds))
+    for at in range(0, worlds, _CHUNK):
+        part = slice(at, min(at + _CHUNK, worlds))
+        exponents = np.cumsum([_exponent(group, budget_s / STEPS, part) for group in groups], axis=0)
+        probabilities = np.fft.irfft(np.exp(exponents), _POINTS)[..., : STEPS + 1] / _RADIUS ** np.arange(STEPS + 1)
+        found[:, part] = np.clip(probabilities.sum(axis=-1), 0.0, 1.0)
+    return found
 
 
-def _chunk(sources: Sequence[Outages], step: float, part: slice) -> Reals:
+def _exponent(sources: Sequence[Outages], step: float, part: slice) -> NDArray[np.complex128]:
+    """The logarithm of the generating function, in these worlds."""
     log_z = np.log(_RADIUS) - 2j * np.pi * np.arange(_POINTS // 2 + 1) / _POINTS
     z = np.exp(log_z)
     exponent = np.zeros((part.stop - part.start, z.size), dtype=np.complex128)
+    rates: list[Reals] = []
+    changes: list[NDArray[np.complex128]] = []
     for each in sources:
         means = each.mean_s[part] / step
         # Repair times are the same in every world, so one row is enough.
@@ -65,6 +80,11 @@ def _chunk(sources: Sequence[Outages], step: float, part: slice) -> Reals:
         else:
             whole = np.floor(ratio)
             change = np.exp(whole * log_z) * (1 + (ratio - whole) * (z - 1)) - 1
-        exponent += each.per_year[part, np.newaxis] * change
-    probabilities = np.fft.irfft(np.exp(exponent), _POINTS)[:, : STEPS + 1] / _RADIUS ** np.arange(STEPS + 1)
-    return np.clip(probabilities.sum(axis=1), 0.0, 1.0)
+        if len(change) == 1:
+            rates.append(each.per_year[part])
+            changes.append(change[0])
+        else:
+            exponent += each.per_year[part, np.newaxis] * change
+    if changes:
+        exponent += np.transpose(rates) @ np.array(changes)
+    return exponent

@@ -17,8 +17,13 @@ FILES = {
     "lab": REPOSITORY / "clouds/lab.yaml",
     "small": REPOSITORY / "clouds/small.yaml",
     "large": REPOSITORY / "clouds/large.yaml",
+    "metal": REPOSITORY / "clouds/metal-example.yaml",
+    "pair": REPOSITORY / "clouds/pair.yaml",
     "good": REPOSITORY / "tests/support/good.yaml",
 }
+
+OWN = ("rates.site.counted=false", "rates.operator.counted=false")
+"""Overrides that leave only the cloud's own share."""
 
 
 @cache

@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 
 import pytest
-from designs import cloud
+from designs import OWN, cloud
 
 from fournines.design.predict import report
 from fournines.design.predict.prediction import Prediction, predict
@@ -64,9 +64,10 @@ def test_each_service_has_a_line_and_its_worst_causes() -> None:
         assert 0 <= report.nines(each.availability) - float(words[1]) < 0.1
         assert float(words[4]) == pytest.approx(each.downtime_s / 60, abs=0.05)
         assert words[5] == ("met" if each.sla_met else "NOT")
-        at = lines.index(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
+        own = f"own share {each.own.downtime_s / 60:.1f}, met"
+        at = lines.index(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year; {own}")
         shown = [line for line in lines[at + 1 : at + 8] if re.match(r" {1,7}[0-9]+\.[0-9][0-9]  ", line)]
-        for line, cause in zip(shown, each.causes[: report.CAUSES], strict=False):
+        for line, cause in zip(shown, report.main_causes(each), strict=False):
             assert line.split()[0] == f"{cause.yearly_s / 60:.2f}"
 
 
@@ -79,9 +80,10 @@ def test_the_printed_causes_add_up(changes: tuple[str, ...]) -> None:
 
 
 def test_a_near_miss_is_not_rounded_up() -> None:
-    (token,) = predictions("lab")[:1]
+    (token,) = predictions("lab", *OWN)[:1]
     hours = (token.budget_s - token.downtime_s + 1) / 3600
-    found = predictions("lab", f"rates.site={{counted: true, per_year: 1, repair_hours: {hours}}}")[:1]
+    site = f"rates.site={{per_year: 0.0001, repair_hours: {hours * 10_000}}}"
+    found = predictions("lab", "rates.operator.per_year=0", site)[:1]
     assert 0 < found[0].downtime_s - found[0].budget_s < 1.1
     assert report.table(found, found[0].cloud)[3].split()[:3] == ["token", "3.9", "99.9899"]
     assert verdict(found) == "SLO 99.99 % NOT met by token: 52.57 of 52.56 min/year"
@@ -98,23 +100,26 @@ def test_each_fix_has_a_letter_and_is_listed_once() -> None:
     causes, _, remedies = text.partition("Fixes:")
     fixes = dict(re.findall(r"\[([a-z]+)\] ([^\[]+?)(?= \[| Based on)", remedies))
     assert [*fixes] == [chr(ord("a") + number) for number in range(len(fixes))]
-    assert len({*fixes.values()}) == len(fixes) == len({cause.fix for each in found for cause in each.causes[:3]})
+    assert (
+        len({*fixes.values()}) == len(fixes) == len({cause.fix for each in found for cause in report.main_causes(each)})
+    )
     for each in found:
-        for cause in each.causes[: report.CAUSES]:
+        for cause in report.main_causes(each):
             (letter,) = {*re.findall(rf" {re.escape(cause.what)} \[([a-z]+)\]", causes)}
             assert fixes[letter] == cause.fix
 
 
 def test_assumptions_are_listed() -> None:
-    text = " ".join(report.table(predictions("lab"), cloud("lab")))
+    assert "Not counted" not in " ".join(report.table(predictions("lab"), cloud("lab")))
+    text = " ".join(report.table(predictions("lab", *OWN), cloud("lab")))
     text = " ".join(text.split())
-    assert "no published source: rack, feed, failover." in text
+    assert "no published source: rack, feed, failover, bmc." in text
     assert re.search(r"Not counted: [^;]*site \(0\.25 per year\); [^;]*human error[^;]*\(0\.17 per year\)\.", text)
     assert "not proof" in text
     text = " ".join(" ".join(report.table(predictions("lab", "rates.rack.counted=false"), cloud("lab"))).split())
-    assert "no published source: feed, failover." in text
+    assert "no published source: feed, failover, bmc." in text
     own = [f"rates.{kind}={{per_year: 0.1, counted: true}}" for kind in ("rack", "feed", "site", "operator")]
-    own.append("rates.failover.coverage=0.9")
+    own += ["rates.failover.coverage=0.9", "rates.bmc.beta=0.2"]
     text = " ".join(report.table(predictions("lab", *own), cloud("lab")))
     assert "published" not in text
     assert "Not counted" not in text
@@ -172,7 +177,7 @@ def test_added_and_removed_services_are_shown() -> None:
 
 
 def test_rates_are_listed_with_their_sources() -> None:
-    known = rates(cloud("lab", "rates.disk.per_year=0.5"))
+    known = rates(cloud("lab", "rates.disk.per_year=0.5", "rates.site.counted=false"))
     lines = report.rates_table(known.values(), 80)
     assert max(map(len, lines)) <= 80
     text = "\n".join(lines)
@@ -183,7 +188,7 @@ def test_rates_are_listed_with_their_sources() -> None:
         assert value in disk
     assert "yours: the cloud file" in disk
     assert "range 90 - 99.9 % coverage, 0.1 - 2 h MTTR" in " ".join(text.split())
-    assert "99.0% succeed, otherwise MTTR 0.5 h" in text
+    assert "99.0% succeed; an operator responds in 0.5 h" in text
     assert "Backblaze" not in text
     assert "Uptime Institute" in text
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pytest
 import renewal
-from designs import analysed, cloud, predicted
+from designs import OWN, analysed, cloud, predicted
 
 from fournines.design.faulttree.streams import YEAR_S, Exponential, Fixed, expected
 from fournines.design.predict.prediction import Prediction, predict
@@ -21,7 +21,7 @@ HOURS = 8760.0
 def only(**rates: str) -> list[str]:
     """Overrides under which only these kinds fail, and failovers cost nothing."""
     quiet = [f"rates.{kind}.per_year=0" for kind in KINDS if kind not in rates]
-    return [*quiet, "rates.failover.counted=false", *(f"rates.{kind}={value}" for kind, value in rates.items())]
+    return [*quiet, *OWN, "rates.failover.counted=false", *(f"rates.{kind}={value}" for kind, value in rates.items())]
 
 
 def host(beta: float) -> str:
@@ -117,10 +117,11 @@ def test_common_and_independent_failures_sum_to_the_rate() -> None:
 
 
 @pytest.mark.parametrize(("kind", "per_year"), [("site", 0.25), ("operator", 0.17)])
-def test_site_and_operator_failures_add_their_rate_when_counted(kind: str, per_year: float) -> None:
+def test_site_and_operator_failures_add_their_rate_by_default(kind: str, per_year: float) -> None:
     u = 2 / (HOURS / per_year + 2)
     for service in ("token", "volume-io"):
-        without, counted = (analysed(service, "lab", *more) for more in ((), (f"rates.{kind}.counted=true",)))
+        without = analysed(service, "lab", f"rates.{kind}.counted=false")
+        counted = analysed(service, "lab")
         assert counted.unavailability == pytest.approx(1 - (1 - without.unavailability) * (1 - u), rel=1e-12)
         assert len(counted.structure.spofs) == len(without.structure.spofs) + 1
         more = counted.outages_per_year - without.outages_per_year
@@ -197,6 +198,8 @@ def test_a_timer_twice_as_long_costs_twice_as_much(monkeypatch: pytest.MonkeyPat
     now = parts(Prediction(before.analysis, before.cloud))
     assert was.keys() == now.keys()
     longer = {name for name in was if now[name] != pytest.approx(was[name])}
+    assert now["failovers after a lost rack"] > was["failovers after a lost rack"]
+    longer -= {"failovers after a lost rack"}
     assert longer == {f"rabbitmq failovers from lost {what}" for what in ("hosts", "daemons")}
     assert all(now[name] == pytest.approx(2 * was[name], rel=1e-12) for name in longer)
 
@@ -205,6 +208,7 @@ def test_a_timer_twice_as_long_costs_twice_as_much(monkeypatch: pytest.MonkeyPat
 def test_structure_and_failovers_add_up(name: str) -> None:
     for found in predict(cloud(name)):
         total = found.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in found.losses)
+        total += math.fsum(delay.yearly_s for delay in found.delays)
         assert expected(found.streams) == pytest.approx(total, rel=1e-12)
         for stream in found.streams:
             assert isinstance(stream.spread, Fixed if stream.name.endswith(", failover") else Exponential)
@@ -272,7 +276,7 @@ def test_json_matches_the_computed_values() -> None:
         output["downtime_minutes_per_year"], rel=1e-9
     )
     for cause in output["causes"]:
-        of_failover = "from lost" in cause["what"]
+        of_failover = "from lost" in cause["what"] or cause["what"] in {delay.what for delay in found.delays}
         assert (cause["birnbaum"] is None) == (cause["fussell_vesely"] is None) == of_failover
         assert of_failover or 0 < cause["fussell_vesely"] <= 1
     by_name = {cause["what"]: cause for cause in output["causes"]}

@@ -36,7 +36,7 @@ def test_every_default_has_a_source_a_date_and_a_range_around_it() -> None:
         assert rate.source
         assert re.fullmatch(r"20\d\d-\d\d", rate.date), kind
         assert not rate.own
-    assert {kind for kind, rate in defaults().items() if not rate.counted} == {"site", "operator"}
+        assert rate.counted
 
 
 def test_the_cloud_file_schema_has_the_same_kinds_as_the_defaults() -> None:
@@ -177,6 +177,7 @@ def test_any_valid_rates_can_be_predicted(override: dict[str, dict[str, float | 
         for kind, entry in override.items()
         for key, value in entry.items()
         if kind != "failover" or key in ("repair_hours", "coverage", "counted")
+        if kind != "bmc" or key in ("beta", "counted")
     ]
     parse(words)
     for found in predict(cloud("lab", *words), years=10):

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from itertools import combinations
 
 import pytest
-from designs import FILES, REPOSITORY, cloud, predicted
+from designs import FILES, OWN, REPOSITORY, cloud, predicted
 
 from fournines.design.predict.prediction import predict
 from fournines.design.remedies import search
@@ -52,6 +52,7 @@ def edits(changes: Iterable[Change]) -> list[str]:
     ],
 )
 def test_the_changes_meet_the_slo_and_each_is_needed(service: str, changes: list[str], kinds: list[str]) -> None:
+    changes = [*OWN, *changes]
     found = searched(service, "good", *changes)
     assert found.fewest
     assert [change.kind for change in found.options[0].changes] == kinds
@@ -63,10 +64,36 @@ def test_the_changes_meet_the_slo_and_each_is_needed(service: str, changes: list
             assert not predicted(service, "good", *changes, *edits(fewer)).sla_met
 
 
+@pytest.mark.parametrize(
+    ("service", "changes", "kinds"),
+    [
+        ("token", [], ["site"]),
+        ("token", ["rates.site={mttf_hours: 8760, repair_hours: 24}"], ["site"]),
+        ("token", ["rates.hardware.repair_hours=72"], ["site", "repair"]),
+    ],
+)
+def test_an_slo_out_of_reach_for_one_site_gets_the_rates_that_reach_it(service, changes, kinds) -> None:
+    changes = ["sla=99.99", *changes]
+    found = searched(service, "good", *changes)
+    (option,) = found.options
+    assert [change.kind for change in option.changes] == kinds
+    assert "out of reach for one site" in text(found)[0]
+    again = predicted(service, "good", *changes, *edits(option.changes))
+    assert again.downtime_s == pytest.approx(option.worst.downtime_s)
+    assert 0.85 * again.budget_s < again.downtime_s <= again.budget_s, "met, and no more is asked than needed"
+    for fewer in combinations(option.changes, len(kinds) - 1):
+        assert not predicted(service, "good", *changes, *edits(fewer)).sla_met
+
+
+def test_the_site_is_left_alone_if_the_design_can_meet_the_slo() -> None:
+    found = searched("token", "good", "sla=99.98", "rates.hardware.repair_hours=72")
+    assert [[change.kind for change in option.changes] for option in found.options] == [["repair"]]
+
+
 def test_a_repair_time_is_lowered_no_further_than_needed() -> None:
-    (option,) = searched("token", "good", "sla=99.99", "rates.hardware.repair_hours=72").options
+    (option,) = searched("token", "good", *OWN, "sla=99.99", "rates.hardware.repair_hours=72").options
     assert edits(option.changes) == ["rates.hardware.repair_hours=12"]
-    assert not predicted("token", "good", "sla=99.99", "rates.hardware.repair_hours=24").sla_met
+    assert not predicted("token", "good", *OWN, "sla=99.99", "rates.hardware.repair_hours=24").sla_met
 
 
 def test_an_slo_out_of_reach_gets_the_closest_design() -> None:
@@ -74,12 +101,12 @@ def test_an_slo_out_of_reach_gets_the_closest_design() -> None:
     (closest,) = found.options
     assert (found.fewest, closest.worst.sla_met) == (False, False)
     assert closest.worst.downtime_s < predicted("token", "lab").downtime_s
-    assert closest.worst.causes[0].what in "\n".join(text(found))
+    assert "site outages and operator errors" in "\n".join(text(found))
 
 
 def test_an_unfinished_search_does_not_claim_the_fewest(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "_WORK", 0)
-    found = searched("token", "good", "sla=99.9978")
+    found = searched("token", "good", *OWN, "sla=99.9978")
     assert (found.fewest, found.options[0].worst.sla_met) == (False, True)
     assert "at most" in text(found)[0]
 
@@ -101,4 +128,4 @@ def test_every_proposal_loads_and_is_not_made_again(name: str) -> None:
             design, document = load_with_places(path, catalogue(), made)
             assert change.kind == "host" or rule(design, plain(document)) is None
     assert made
-    assert next(predict(design)).sla_met
+    assert next(predict(design)).own.sla_met

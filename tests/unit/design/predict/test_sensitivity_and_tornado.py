@@ -66,8 +66,8 @@ def test_overridden_or_uncounted_parameters_have_no_bar() -> None:
     for figure in COMMON:
         found = sensitivities(predicted("token", "lab", f"rates.hardware.{figure}=0.03"))
         assert {bar.figure for bar in found if bar.kind == "hardware"} == {*COMMON} - {figure}
-    assert "site" not in kinds
-    assert "site" in {bar.kind for bar in sensitivities(predicted("token", "lab", "rates.site.counted=true"))}
+    assert "site" in kinds
+    assert "site" not in {bar.kind for bar in sensitivities(predicted("token", "lab", "rates.site.counted=false"))}
     assert "disk" not in kinds, "tokens depend on no disk"
 
 

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from fournines.design.checks import Design
-from fournines.design.checks.capacity import guest_resources
 from fournines.design.checks.ceph import NEARFULL, room
 from fournines.design.checks.serving import (
     AGENT_QUEUES,
@@ -18,6 +17,7 @@ from fournines.design.document.blocks import Block, Heading, Paragraph, Span, Ta
 from fournines.design.document.subject import Subject
 from fournines.design.document.wording import count, grouped
 from fournines.design.faulttree.streams import YEAR_S
+from fournines.design.predict.headroom import guest_resources
 from fournines.design.predict.rates import rates
 from fournines.model.cells import compute_hosts
 from fournines.model.cloud import Cloud, Host
@@ -99,7 +99,7 @@ def _summed(resource: str, load: int | None, shares: Sequence[tuple[Host, float]
 
 def _guests(design: Design) -> Iterator[Capacity]:
     hosts = design.hosts_of("nova-compute")
-    for kind in guest_resources(design) if hosts else ():
+    for kind in guest_resources(design.cloud) if hosts else ():
         shares = [(host, share) for host in hosts if (share := kind.capacity(host)) is not None]
         title = f"Guests, {kind.noun}"
         yield _summed(title, kind.wanted, shares) if len(shares) == len(hosts) else Capacity(title, kind.wanted)
@@ -193,6 +193,7 @@ def _region(cloud: Cloud) -> str:
         f"The cloud is one region, {cloud.region}, at one site. At {site.per_year:g} site outages per year of "
         f"{site.repair_hours:g} h each, the site alone costs {site.unavailability * YEAR_S / 60:.0f} minutes per year, "
         f"against an error budget of {(1 - cloud.sla) * YEAR_S / 60:.0f}. The prediction "
-        f"{'includes' if site.counted else 'does not include'} that. Add a region when the SLO must cover site "
-        "outages, or data must survive the loss of the site. It is a cloud of its own, which may share this Keystone."
+        f"{'includes' if site.counted else 'does not include'} that. Add a region when customers must be able "
+        "to work elsewhere meanwhile, or data must survive the loss of the site. It is a cloud of its own, which may "
+        "share this Keystone."
     )

@@ -39,11 +39,16 @@ def _prediction(subject: Subject) -> Text:
     found = subject.predictions
     if isinstance(found, str):
         return "not available."
-    met, worst = sum(each.sla_met for each in found), max(found, key=lambda each: each.downtime_s)
+    met = sum(each.sla_met for each in found)
+    own_met = sum(each.own.sla_met for each in found)
+    worst = max(found, key=lambda each: each.downtime_s)
     return (
         "the SLO is met for ",
         Span(f"{met} of {count(len(found), 'service')}", "good" if met == len(found) else "bad"),
-        f". Least available: {worst.analysis.visible.title}, down {worst.downtime_s / 60:.1f} minutes per year.",
+        f". Least available: {worst.analysis.visible.title}, down {worst.downtime_s / 60:.1f} minutes per year. ",
+        "Without site outages and operator errors, the cloud's own share meets it for ",
+        Span(str(own_met), "good" if own_met == len(found) else "bad"),
+        f", at up to {max(each.own.downtime_s for each in found) / 60:.1f} minutes.",
     )
 
 
