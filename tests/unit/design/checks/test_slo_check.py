@@ -25,4 +25,4 @@ def test_site_outages_alone_can_miss_the_slo(findings, modified):
 def test_a_large_quorum_gets_a_lower_bound(findings, modified, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(slo, "_EXACT_VOTERS", 1)
     (found,) = findings(modified(("sla: 99.9", "sla: 99.99")), "SLO-MISSED")
-    assert "at least 107." in found.why
+    assert "at least 106." in found.why

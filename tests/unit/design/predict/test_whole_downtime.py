@@ -81,11 +81,11 @@ def test_an_only_feed_takes_the_bmc_unless_that_has_another():
     assert seconds(apart, "operator after a lost feed") == 0
 
 
-@pytest.mark.parametrize(("service", "name", "hosts"), [("guest", "lab", 1), ("api-write", "pair", 2)])
-def test_a_dead_bmc_costs_one_response(service, name, hosts):
-    """The loss of either host of a pair stalls its disks. Its database and broker wait for the same operator."""
+@pytest.mark.parametrize(("service", "name"), [("guest", "lab"), ("api-write", "pair")])
+def test_a_dead_bmc_costs_one_response(service, name):
+    """A pair's database, broker and volume manager wait for the same operator."""
     found = predicted(service, name, "rates.bmc.beta=0.2")
-    expected = hosts * 0.95 * 0.2 * waited(1800, 6000)
+    expected = 0.95 * 0.2 * waited(1800, 6000)
     assert seconds(found, "died with its BMC") == pytest.approx(expected, rel=1e-3)
 
 

@@ -98,12 +98,15 @@ def test_a_cloud_after_a_campaign() -> None:
 def test_without_uncertainty_the_posterior_matches_the_prediction() -> None:
     """With daemons that usually restart in seconds, and sometimes need hours."""
     quiet = [f"rates.{kind}.per_year=0" for kind in ("hardware", "system", "disk", "rack", "feed", "switch")]
+    quiet += ["rates.site.per_year=0.25", "rates.operator.per_year=0.17"]
     known = "rates.daemon={mttf_hours: 876, repair_hours: 2, restart_seconds: 10, coverage: 0.99, beta: 0.5}"
     cloud, _ = load_with_places(LAB, catalogue(), [*quiet, known, "rates.failover.counted=false"])
     result = posterior([], design(cloud), rates(cloud), worlds=2)
     for each, prediction in zip(result.services, predict(cloud), strict=True):
         assert each.met.mean == pytest.approx(prediction.downtime.p_met, abs=0.015)
         assert each.minutes.mean == pytest.approx(prediction.downtime_s / 60, rel=1e-3)
+        assert each.own_met.mean == pytest.approx(prediction.own.downtime.p_met, abs=0.015)
+        assert each.own_met.mean > each.met.mean + 0.1
 
 
 def test_without_drills_the_posterior_is_close_to_the_prediction() -> None:

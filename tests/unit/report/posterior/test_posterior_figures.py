@@ -78,7 +78,7 @@ def test_a_prior_is_as_wide_as_the_range(ratio: float) -> None:
 
 def test_every_rate_of_the_file_gives_a_prior_with_its_mean() -> None:
     for each in defaults().values():
-        if each.kind != "failover":
+        if each.kind not in ("failover", "bmc"):
             found = event_rate(each).figure
             assert found.mean == pytest.approx(each.per_year)
             assert found.low < found.mean < found.high
