@@ -69,7 +69,7 @@ def test_an_access_rule_is_no_regular_expression(members: Any, http: requests.Se
             "methods": ["application_credential"],
             "application_credential": {"id": made.id, "secret": made.secret},
         }
-        keystone = member.identity.get_endpoint().rstrip("/")
+        keystone = member.endpoint_for("identity").rstrip("/")
         token = http.post(f"{keystone}/auth/tokens", json={"auth": {"identity": login}}, timeout=60)
         headers = {"X-Auth-Token": token.headers["X-Subject-Token"]}
         return http.get(root + requested, headers=headers, timeout=60).status_code
@@ -94,9 +94,9 @@ def test_only_an_administrator_changes_whose_image_it_is(admin: Any, members: An
         assert patch(member, "add", "purpose", "test") == 200
         assert patch(member, "add", "owner", member.current_project_id) == 200
         for operation in ("add", "replace"):
-            assert patch(member, operation, "image_id", ids[1]) == 403
             assert patch(member, operation, "owner", other.current_project_id) == 403
             assert patch(member, operation, "owner", None) == 403
+            assert patch(member, operation, "image_id", ids[1]) == 403
         for owner in (None, other.current_project_id):
             assert member.image.post("/images", json={"owner": owner}).status_code == 403
         assert admin.image.get_image(ids[0]).owner == member.current_project_id
@@ -125,8 +125,20 @@ def test_a_project_lists_only_its_own_volume_messages(admin: Any, members: Any) 
         assert about(other, f"?project_id={member.current_project_id}") == set()
 
 
-@pytest.mark.parametrize("header", ["X-Copy-From", "X-Amz-Copy-Source"])
-def test_a_temporary_url_for_an_upload_copies_nothing(members: Any, http: requests.Session, header: str) -> None:
+@pytest.mark.parametrize(
+    ("header", "more", "body"),
+    [
+        ("X-Copy-From", "", b""),
+        ("X-Amz-Copy-Source", "", b""),
+        ("X-Other", "multipart-manifest=put", b'[{"path": "/box/private"}]'),
+        ("X-Other", "a=%00&multipart%2Dmanifest=put", b'[{"path": "/box/private"}]'),
+        ("X-Other", "extract-archive=tar", bytes(1024)),
+    ],
+    ids=["swift", "s3", "manifest", "encoded", "archive"],
+)
+def test_a_temporary_url_reaches_only_its_object(
+    members: Any, http: requests.Session, header: str, more: str, body: bytes
+) -> None:
     swift = members[0].object_store
     key = secrets.token_hex()
     with ExitStack() as cleanup:
@@ -143,7 +155,9 @@ def test_a_temporary_url_for_an_upload_copies_nothing(members: Any, http: reques
             "temp_url_expires": expires,
         }
         assert http.put(url, params=query, data=b"upload", timeout=60).status_code == 201
-        copied = http.put(url, params=query, headers={header: "/box/private"}, timeout=60)
+        copied = http.put(f"{url}?{more}", body, params=query, headers={header: "/box/private"}, timeout=60)
         assert (copied.status_code, swift.get("/box/upload").content) == (403, b"upload")
+        manifest = [{"path": "/box/private"}]
+        assert swift.put("/box/upload?multipart-manifest=put", json=manifest).status_code == 201
         assert swift.put("/box/upload", headers={"X-Copy-From": "/box/private"}).status_code == 201
         assert swift.get("/box/upload").content == b"private"
