@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -79,3 +80,8 @@ def test_every_real_host_gets_the_minimums_and_records_its_updates(metal, vault)
     for part in base.stage(metal(), vault).parts:
         assert {each.name for each in part.resources if isinstance(each, MinimumVersion)} == FIXES.keys()
         assert "fournines-security-updates.timer" in {each.name for each in part.resources if isinstance(each, Unit)}
+
+
+def test_the_manual_gives_each_minimum():
+    page = (Path(__file__).parents[4] / "docs/operate/updates.md").read_text()
+    assert [name for name, fix in FIXES.items() if f"| `{name}` | {fix.version} |" not in page] == []
