@@ -64,7 +64,16 @@ SUITES = {
     ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
-        ("everyday", "client_defaults", "encrypted_volumes", "mfa", "password_policy", "pagination", "scratch_areas"),
+        (
+            "everyday",
+            "client_defaults",
+            "encrypted_volumes",
+            "mfa",
+            "password_policy",
+            "pagination",
+            "advisories",
+            "scratch_areas",
+        ),
     ),
     "tenants": (
         "S3, restic and rclone; aggregates, hints, TPMs; failed logins",

@@ -104,6 +104,21 @@ def test_only_an_administrator_changes_whose_image_it_is(admin: Any, members: An
         assert admin.image.get_image(ids[0]).owner == other.current_project_id
 
 
+def test_a_member_still_uploads_a_volume_as_an_image(members: Any) -> None:
+    member = members[0]
+    with ExitStack() as cleanup:
+        volume = member.block_storage.create_volume(size=1)
+        cleanup.callback(member.block_storage.wait_for_delete, volume, interval=1)
+        cleanup.callback(member.block_storage.delete_volume, volume)
+        member.block_storage.wait_for_status(volume, "available", interval=1, wait=120)
+        action = {"os-volume_upload_image": {"image_name": "uploaded"}}
+        started = member.block_storage.post(f"/volumes/{volume.id}/action", json=action).json()
+        image = member.image.get_image(started["os-volume_upload_image"]["image_id"])
+        cleanup.callback(member.image.delete_image, image)
+        assert member.image.wait_for_status(image, "active", interval=2, wait=300).owner == member.current_project_id
+        member.block_storage.wait_for_status(member.block_storage.get_volume(volume), "available", interval=1, wait=60)
+
+
 def test_a_project_lists_only_its_own_volume_messages(admin: Any, members: Any) -> None:
     member, other = members
 

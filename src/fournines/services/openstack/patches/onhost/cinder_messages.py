@@ -11,8 +11,10 @@ def limit_to_project(module: Any) -> None:
 
     def get_all(api: Any, context: Any, filters: Any = None, **options: Any) -> object:
         if not context.is_admin:
+            own: dict[str, Any] = dict(filters or {})
             # A token without a project must not match the messages that have none.
-            filters = {**(filters or {}), "project_id": context.project_id or ""}
+            own["project_id"] = context.project_id or ""
+            filters = own
         return original(api, context, filters, **options)
 
     module.API.get_all = get_all
