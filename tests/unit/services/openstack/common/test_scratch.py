@@ -160,5 +160,5 @@ def test_images_on_a_controller_leave_room_for_the_database(tmp_path, monkeypatc
     monkeypatch.setattr(shutil, "disk_usage", lambda path: SimpleNamespace(free=10 - len(written)))
     glance_free_space.keep_free(8)
     with pytest.raises(OSError, match="No space") as caught:
-        Store().add("id", range(9))
-    assert (caught.value.errno, written) == (errno.ENOSPC, [0, 1, 2])
+        Store().add("id", [b"x"] * 9)
+    assert (caught.value.errno, written) == (errno.ENOSPC, [b"x"] * 2)

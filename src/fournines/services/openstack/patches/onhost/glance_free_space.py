@@ -19,7 +19,7 @@ def keep_free(reserve: int) -> None:
 
     def while_there_is_room(data: Any) -> "Iterator[bytes]":
         for chunk in driver.utils.chunkreadable(data, driver.Store.WRITE_CHUNKSIZE):
-            if shutil.disk_usage(FOLDER).free < reserve:
+            if shutil.disk_usage(FOLDER).free - len(chunk) < reserve:
                 raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
             yield chunk
 
