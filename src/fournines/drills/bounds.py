@@ -132,7 +132,7 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, guests: i
         moved = max(moved, timers.bus_failover())
     if not _APIS & set(lost) and not (column == "s3" and {"osds", "osd"} & {*lost}):
         return moved
-    if _APIS & set(lost) == {"balancer"} and not {"osds", "osd"} & {*lost}:
+    if _APIS & set(lost) == frozenset[Part]({"balancer"}) and not {"osds", "osd"} & {*lost}:
         return max(moved, timers.monitored_failover())
     waits = [moved]
     if column == "s3" and "osds" in lost:

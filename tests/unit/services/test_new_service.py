@@ -49,7 +49,7 @@ def test_its_single_member_is_a_finding(run):
 
 def test_it_is_predicted(run):
     rows = json.loads(run(NINES, "predict", "cloud.yaml", "--json", "--years=100", "--no-search"))["services"]
-    assert [each["name"] for each in rows if not each["sla_met"]] == ["queues"]
+    assert [each["name"] for each in rows if not each["own"]["sla_met"]] == ["queues"]
 
 
 def test_it_is_documented(run):
