@@ -54,6 +54,8 @@ def quorum(cloud: Cloud, views: Views, service: str) -> Quorum | None:
     if healthy.intersection(unknown) and len(healthy) > serving:
         serving = len(healthy)
         detail = f"{serving} of {len(names)} healthy"
+    elif serving == 0 and len(unknown) == len(names):
+        detail = f"0 of {len(names)} read"
     unknown += unknown_arbitrators
     if unknown:
         detail += f" ({', '.join(unknown)} unknown)"
