@@ -69,6 +69,7 @@ SUITES = {
             "client_defaults",
             "encrypted_volumes",
             "mfa",
+            "revocation",
             "password_policy",
             "pagination",
             "advisories",
