@@ -41,7 +41,7 @@
    "rules": [
     {
      "alert": "FourninesDiskFilling",
-     "expr": "(node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!=\"/var/lib/glance/staging\"} / node_filesystem_size_bytes{cloud=\"lab\",mountpoint!=\"/var/lib/glance/staging\"} < 0.1 or node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!=\"/var/lib/glance/staging\"} / node_filesystem_size_bytes{cloud=\"lab\",mountpoint!=\"/var/lib/glance/staging\"} < 0.3 and predict_linear(node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!=\"/var/lib/glance/staging\"}[6h], 86400) < 0) unless on (host) max_over_time(fournines_host_out{cloud=\"lab\"}[2m])",
+     "expr": "(node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!~\"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)\"} / node_filesystem_size_bytes{cloud=\"lab\",mountpoint!~\"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)\"} < 0.1 or node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!~\"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)\"} / node_filesystem_size_bytes{cloud=\"lab\",mountpoint!~\"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)\"} < 0.3 and predict_linear(node_filesystem_avail_bytes{cloud=\"lab\",mountpoint!~\"/var/lib/(glance/staging|cinder/conversion|horizon/uploads)\"}[6h], 86400) < 0) unless on (host) max_over_time(fournines_host_out{cloud=\"lab\"}[2m])",
      "for": "10m",
      "labels": {
       "severity": "ticket",

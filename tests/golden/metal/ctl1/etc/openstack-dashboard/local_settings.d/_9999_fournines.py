@@ -1,10 +1,11 @@
 SECRET_KEY = 'PASSWORD(horizon secret key)'
-ALLOWED_HOSTS = ['10.20.0.10', '10.20.0.11', 'ctl1', 'cloud.example.net']
+ALLOWED_HOSTS = ['10.20.0.10', '10.20.0.11', 'ctl1', 'cloud.example.net', '198.51.100.10']
 WEBROOT = '/'
 SECURE_PROXY_SSL_HEADER = ('HTTP_X_FORWARDED_PROTO', 'https')
 SESSION_COOKIE_SECURE = True
 CSRF_COOKIE_SECURE = True
-FILE_UPLOAD_TEMP_DIR = '/var/tmp'
+FILE_UPLOAD_TEMP_DIR = '/var/lib/horizon/uploads'
+SILENCED_SYSTEM_CHECKS = ['files.E001']
 SESSION_ENGINE = 'django.contrib.sessions.backends.db'
 SESSION_TIMEOUT = 3600
 DATABASES = {'default': {'ENGINE': 'django.db.backends.mysql',

@@ -32,6 +32,25 @@
           <op id="vip-stop" name="stop" interval="0s" timeout="20s" />
         </operations>
       </primitive>
+      <primitive id="vip-public" class="ocf" provider="fournines" type="vip">
+        <instance_attributes id="vip-public-params">
+          <nvpair id="vip-public-params-ip" name="ip" value="198.51.100.10" />
+          <nvpair id="vip-public-params-cidr_netmask" name="cidr_netmask" value="28" />
+          <nvpair id="vip-public-params-subnet" name="subnet" value="198.51.100.0/28" />
+          <nvpair id="vip-public-params-gateway" name="gateway" value="198.51.100.1" />
+          <nvpair id="vip-public-params-patience" name="patience" value="2" />
+        </instance_attributes>
+        <meta_attributes id="vip-public-meta">
+          <nvpair id="vip-public-meta-migration-threshold" name="migration-threshold" value="1" />
+          <nvpair id="vip-public-meta-requires" name="requires" value="quorum" />
+          <nvpair id="vip-public-meta-resource-stickiness" name="resource-stickiness" value="0" />
+        </meta_attributes>
+        <operations>
+          <op id="vip-public-monitor" name="monitor" interval="1s" timeout="10s" />
+          <op id="vip-public-start" name="start" interval="0s" timeout="30s" />
+          <op id="vip-public-stop" name="stop" interval="0s" timeout="20s" />
+        </operations>
+      </primitive>
       <primitive id="instance-ha" class="ocf" provider="fournines" type="instance-ha">
         <operations>
           <op id="instance-ha-monitor" name="monitor" interval="10s" timeout="120s" />
@@ -173,6 +192,7 @@
           <expression id="vip-apart-galera-is" attribute="#uname" operation="ne" value="ctl1" />
         </rule>
       </rsc_location>
+      <rsc_colocation id="vip-public-with-vip" rsc="vip-public" with-rsc="vip" score="INFINITY" />
       <rsc_location id="instance-ha-fit" rsc="instance-ha">
         <rule id="instance-ha-fit-rule" score="1000">
           <expression id="instance-ha-fit-is" attribute="unfit" operation="not_defined" />
