@@ -27,8 +27,8 @@ SUITES = {
         ("hangs", "overload", "outlier"),
     ),
     "rolling": (
-        "standby and rolling restarts under load; Pacemaker changes",
-        ("drain", "cib_change"),
+        "standby and rolling restarts under load; Pacemaker changes; certificate renewal",
+        ("drain", "cib_change", "certificate_renewal"),
     ),
     "options": (
         "Heat, active/backup volumes, a lab driven by SSH",
