@@ -300,8 +300,8 @@ def test_certs_rotate_skips_an_unreachable_host(
     monkeypatch.setattr(apply, "apply", applied)
     monkeypatch.setattr(inspect, "inspect", fake_inspect("c3"))
     result = nines("certs", "rotate")
-    assert result.code == 0
-    assert "unreachable c3: run nines apply" in result.err
+    assert result.code == 1
+    assert "skipped unreachable c3" in result.err
     assert renewed == [{host.name for host in clouds.load("lab").hosts} - {"c3"}]
 
 

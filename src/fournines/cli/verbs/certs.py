@@ -29,7 +29,7 @@ def certs(
 ) -> None:
     """List the cloud's TLS certificates, or rotate them.
 
-    Exit 0: no certificate has a problem. 1: at least one has.
+    Exit 0: no certificate has a problem. 1: at least one has, or `rotate` skipped a host.
     """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
@@ -44,6 +44,7 @@ def certs(
 
     resolved, state, fleet = connect(cloud)
     vault = state.vault()
+    skipped = False
     if action is Action.ROTATE:
         with cloud_lock(resolved, state, fleet, "certs rotate"), watch(f"certs rotate {resolved.name}") as observer:
             unreachable = [name for name, view in inspect(resolved, fleet).items() if not view.reachable]
@@ -62,10 +63,11 @@ def certs(
                     "run nines apply later to replace their certificates"
                 )
                 observer(Event("note", "certs", note))
+                skipped = True
             else:
                 build(resolved, state, fleet, observer, always_verify=True)
     views = inspect(resolved, fleet)
     found = certificates.of(resolved, vault, views)
     unreachable = [name for name, view in views.items() if not view.reachable]
     typer.echo(json.dumps(found) if as_json else certificates.text(found, unreachable))
-    raise typer.Exit(1 if any(one["problems"] for one in found.values()) else 0)
+    raise typer.Exit(1 if skipped or any(one["problems"] for one in found.values()) else 0)
