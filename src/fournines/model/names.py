@@ -1,4 +1,4 @@
-"""Names of the OpenStack resources that nines creates in the admin project. Cleanup finds them by name alone."""
+"""Names of the OpenStack resources that nines creates in the admin project. Cleanup finds them by name and project."""
 
 from __future__ import annotations
 

@@ -30,7 +30,14 @@ def wanted(cloud: Cloud) -> bool:
 
 def address_of(sdk: Any) -> str:
     """Its floating IP, which is created last; empty if there is none."""
-    return next((each.floating_ip_address for each in sdk.network.ips(description=NAME) if each.port_id), "")
+    return next(
+        (
+            each.floating_ip_address
+            for each in sdk.network.ips(description=NAME, project_id=sdk.current_project_id)
+            if each.port_id
+        ),
+        "",
+    )
 
 
 def remove(at: Client) -> None:

@@ -93,7 +93,7 @@ class _Builder:
 
     def _image(self, file: Path) -> str:
         sdk, digest = self.at.sdk, file.parent.name
-        for image in sdk.image.images(name=DEMO):
+        for image in sdk.image.images(name=DEMO, owner=self.at.project):
             if image.properties.get("nines_recipe") == digest and image.status == "active":
                 return image.id
             # Keep an older active image: the existing guest's volume may be a clone of it.
@@ -112,7 +112,7 @@ class _Builder:
 
     def _tenant_network(self) -> tuple[str, str]:
         sdk = self.at.sdk
-        network = sdk.network.find_network(DEMO) or sdk.network.create_network(name=DEMO)
+        network = sdk.network.find_network(DEMO, project_id=self.at.project) or sdk.network.create_network(name=DEMO)
         subnet = sdk.network.find_subnet(DEMO, network_id=network.id) or sdk.network.create_subnet(
             name=DEMO, network_id=network.id, ip_version=4, cidr=_CIDR
         )
@@ -120,7 +120,7 @@ class _Builder:
 
     def _router(self, external: str, subnet: str) -> None:
         network = self.at.sdk.network
-        router = network.find_router(DEMO) or network.create_router(
+        router = network.find_router(DEMO, project_id=self.at.project) or network.create_router(
             name=DEMO, external_gateway_info={"network_id": external}
         )
         linked = {ip["subnet_id"] for port in network.ports(device_id=router.id) for ip in port.fixed_ips}
@@ -129,7 +129,9 @@ class _Builder:
 
     def _group(self) -> str:
         network = self.at.sdk.network
-        group = network.find_security_group(DEMO) or network.create_security_group(name=DEMO)
+        group = network.find_security_group(DEMO, project_id=self.at.project) or network.create_security_group(
+            name=DEMO
+        )
         open_now = {(rule["protocol"], rule["port_range_min"]) for rule in group.security_group_rules}
         for protocol, port in _PORTS:
             if (protocol, port) not in open_now:
@@ -172,7 +174,9 @@ class _Builder:
     def _port(self, network_id: str, group: str) -> str:
         """If an interrupted attempt left a second port, prefer the guest's: a floating IP on the other is useless."""
         network = self.at.sdk.network
-        found = max(network.ports(name=DEMO), key=lambda port: bool(port.device_id), default=None)
+        found = max(
+            network.ports(name=DEMO, project_id=self.at.project), key=lambda port: bool(port.device_id), default=None
+        )
         return (found or network.create_port(name=DEMO, network_id=network_id, security_groups=[group])).id
 
     def _floating(self, external: str, port: str) -> tuple[str, str]:

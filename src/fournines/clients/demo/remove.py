@@ -73,23 +73,23 @@ def _volumes(at: Client) -> None:
 
 def _networks(at: Client) -> None:
     network = at.sdk.network
-    for address in network.ips():
+    for address in network.ips(project_id=at.project):
         if re.search(_NAMES, address.description or ""):
             network.delete_ip(address)
-    for port in network.ports(name=DEMO):
+    for port in network.ports(name=DEMO, project_id=at.project):
         network.delete_port(port)
     # An interrupted attempt may have left a second router with this name.
-    for router in network.routers(name=DEMO):
+    for router in network.routers(name=DEMO, project_id=at.project):
         for port in network.ports(device_id=router.id):
             # VRRP and gateway ports are deleted with the router.
             if port.device_owner in ("network:router_interface", "network:ha_router_replicated_interface"):
                 network.remove_interface_from_router(router, port_id=port.id)
         network.delete_router(router)
-    for tenant in network.networks(name=DEMO):
+    for tenant in network.networks(name=DEMO, project_id=at.project):
         network.delete_network(tenant)
-    for group in network.security_groups(name=DEMO):
+    for group in network.security_groups(name=DEMO, project_id=at.project):
         network.delete_security_group(group)
-    for external in network.networks(name=EXTERNAL):
+    for external in network.networks(name=EXTERNAL, project_id=at.project):
         # An external network that the operator created has a different description, or none.
         if external.description == DEMO and not _used(network, external.id):
             network.delete_network(external)
@@ -103,7 +103,7 @@ def _used(network: Any, external: str) -> bool:
 
 
 def _images(at: Client) -> None:
-    for image in at.sdk.image.images(name=DEMO):
+    for image in at.sdk.image.images(name=DEMO, owner=at.project):
         at.sdk.image.delete_image(image)
 
 

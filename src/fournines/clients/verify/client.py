@@ -46,6 +46,12 @@ class Client:
     member: Callable[[], Client] | None = None
     """Logs in as a plain member."""
 
+    @property
+    def project(self) -> str:
+        """The ID of its project. Neutron, Glance and Octavia show an administrator all projects' resources, so every
+        search by name needs it: a customer can use any name."""
+        return str(self.sdk.current_project_id)
+
     @contextlib.contextmanager
     def as_member(self) -> Generator[Client]:
         """A client for S3 and Swift, whose servers must see neither a token nor a key of an administrator."""

@@ -14,7 +14,7 @@ class Glance(Trip):
     name = "glance"
 
     def clean(self, at: Client) -> None:
-        for image in at.sdk.image.images(name=NAME):
+        for image in at.sdk.image.images(name=NAME, owner=at.project):
             at.sdk.image.delete_image(image)
 
     def go(self, at: Client) -> str:
@@ -25,5 +25,5 @@ class Glance(Trip):
         want(images.get_image(created.id).status == "active", "an image with data is not active")
         want(images.download_image(created.id).content == data, "the downloaded data differs from the upload")
         images.delete_image(created.id, ignore_missing=False)
-        want(not list(images.images(name=NAME)), "a deleted image is still there")
+        want(not list(images.images(name=NAME, owner=at.project)), "a deleted image is still there")
         return f"an image, {_BYTES // 1024} KiB stored and read back"

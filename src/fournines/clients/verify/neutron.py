@@ -19,7 +19,7 @@ class Neutron(Trip):
     name = "neutron"
 
     def clean(self, at: Client) -> None:
-        for network in at.sdk.network.networks(name=NAME):
+        for network in at.sdk.network.networks(name=NAME, project_id=at.project):
             for port in at.sdk.network.ports(network_id=network.id):
                 at.sdk.network.delete_port(port)
             at.sdk.network.delete_network(network)
@@ -46,6 +46,6 @@ class Neutron(Trip):
         want([each["subnet_id"] for each in current.fixed_ips] == [subnet.id], "the port has no address in its subnet")
         neutron.delete_port(port, ignore_missing=False)
         neutron.delete_network(network, ignore_missing=False)
-        want(not list(neutron.networks(name=NAME)), "a deleted network is still there")
+        want(not list(neutron.networks(name=NAME, project_id=at.project)), "a deleted network is still there")
         alive = f"{len(listed)} agents alive; " if listed else ""
         return f"{alive}a network, a subnet, a port"

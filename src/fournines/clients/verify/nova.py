@@ -47,7 +47,7 @@ class Nova(Trip):
             if flavor.name == NAME:
                 compute.delete_flavor(flavor)
         compute.delete_keypair(NAME)
-        for image in at.sdk.image.images(name=_SERVER):
+        for image in at.sdk.image.images(name=_SERVER, owner=at.project):
             at.sdk.image.delete_image(image)
 
     def go(self, at: Client) -> str:

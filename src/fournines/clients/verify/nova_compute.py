@@ -23,7 +23,7 @@ class NovaCompute(Trip):
         for flavor in compute.flavors(details=False, is_public=None):
             if flavor.name.startswith(_NAME):
                 compute.delete_flavor(flavor)
-        for image in at.sdk.image.images(name=_NAME):
+        for image in at.sdk.image.images(name=_NAME, owner=at.project):
             at.sdk.image.delete_image(image)
 
     def go(self, at: Client) -> str:

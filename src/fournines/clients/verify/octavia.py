@@ -20,7 +20,7 @@ def delete_balancers(at: Client, name: str) -> None:
     """With their listeners and pools."""
 
     def gone() -> bool:
-        left = list(at.sdk.load_balancer.load_balancers(name=name))
+        left = list(at.sdk.load_balancer.load_balancers(name=name, project_id=at.project))
         for each in left:
             if not each.provisioning_status.startswith("PENDING"):
                 at.sdk.load_balancer.delete_load_balancer(each, cascade=True)
@@ -34,7 +34,7 @@ class Octavia(Trip):
 
     def clean(self, at: Client) -> None:
         delete_balancers(at, _NAME)
-        for network in at.sdk.network.networks(name=_NAME):
+        for network in at.sdk.network.networks(name=_NAME, project_id=at.project):
             for port in at.sdk.network.ports(network_id=network.id):
                 at.sdk.network.delete_port(port)
             at.sdk.network.delete_network(network)

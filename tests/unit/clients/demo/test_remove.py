@@ -18,13 +18,16 @@ class Neutron:
         self.tenant = [SimpleNamespace(id=f"i{number}", name=DEMO) for number in range(demos)]
         self.external = SimpleNamespace(id="n", name="external", description=description)
         self.demo_routers = [SimpleNamespace(id=f"r{number}", name=DEMO) for number in range(demos)]
+        self.customers = [SimpleNamespace(id="theirs", name=DEMO)]
         self.deleted: list[str] = []
 
-    def networks(self, name: str) -> list[Any]:
-        return [each for each in (*self.tenant, self.external) if each.name == name]
+    def networks(self, name: str, project_id: str = "") -> list[Any]:
+        others = [] if project_id == "admin" else self.customers
+        return [each for each in (*self.tenant, self.external, *others) if each.name == name]
 
-    def routers(self, name: str = DEMO) -> list[Any]:
-        return [each for each in self.demo_routers if each.name == name and each.id not in self.deleted]
+    def routers(self, name: str = DEMO, project_id: str = "") -> list[Any]:
+        others = [] if project_id == "admin" else self.customers
+        return [each for each in (*self.demo_routers, *others) if each.name == name and each.id not in self.deleted]
 
     def delete_network(self, found: Any) -> None:
         self.deleted.append(found.id)
@@ -38,7 +41,7 @@ class Neutron:
 
 
 def removed(neutron: Neutron) -> list[str]:
-    at: Any = SimpleNamespace(sdk=SimpleNamespace(network=neutron))
+    at: Any = SimpleNamespace(sdk=SimpleNamespace(network=neutron), project="admin")
     remove._networks(at)  # pyright: ignore[reportPrivateUsage]
     return neutron.deleted
 
