@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import threading
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import BinaryIO, cast
@@ -79,6 +80,8 @@ def main() -> None:
     # scp uses SFTP.
     if requested.strip() == SFTP:
         with subprocess.Popen([SFTP], stdin=subprocess.PIPE) as server:
+            # If the server dies, the client would wait for its answer, and this process for the next request.
+            threading.Thread(target=lambda: server.wait() and os._exit(1), daemon=True).start()
             pipe = cast("BinaryIO", server.stdin)
             for each in requests(sys.stdin.buffer, may):
                 pipe.write(each)
