@@ -495,7 +495,19 @@ def code_list() -> Iterator[str]:
         "change. These are the codes of errors and status lines; `nines check` has [its own](findings.md)."
     )
     yield "An error ends with a `code:` line. `nines status` prints the code in brackets after each problem."
-    yield table(("Code", "Meaning"), ((f"`{each.code}`", each.title) for each in codes.catalogue().values()))
+    yield "This page has A to L; see also [M to Z](codes-m-z.md)."
+    yield code_table("A", "L")
+
+
+def more_codes() -> Iterator[str]:
+    yield "# Codes M to Z"
+    yield "See also [A to L](codes.md)."
+    yield code_table("M", "Z")
+
+
+def code_table(first: str, last: str) -> str:
+    chosen = [each for each in codes.catalogue().values() if first <= each.code[0] <= last]
+    return table(("Code", "Meaning"), ((f"`{each.code}`", each.title) for each in chosen))
 
 
 def finding_list() -> Iterator[str]:
@@ -519,6 +531,7 @@ PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "verbs-recover.md": partial(verb_list, "verbs-recover.md", "Verbs for recovery"),
     "budgets.md": budget_tables,
     "codes.md": code_list,
+    "codes-m-z.md": more_codes,
     "findings.md": finding_list,
 }
 

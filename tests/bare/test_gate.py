@@ -119,10 +119,11 @@ def test_a_second_apply_changes_nothing(site):
 
 def test_a_new_machine_verifies_the_first_backup_and_gets_the_vault(site, tmp_path, monkeypatch):
     password = site.state.vault().password("admin")
+    key = str(recovery_key_file())
     for machine, words in (("a", ("latest", "--dry-run")), ("b", ("--vault",))):
         monkeypatch.setenv("NINES_STATE", str(tmp_path / machine))
         site.trust()
-        site.nines("restore", *words, "--key", str(recovery_key_file()))
+        site.nines("restore", *words, "--key", key)
         assert site.state.vault().password("admin") == password
 
 

@@ -85,7 +85,7 @@ def test_the_firewall_opens_nothing_else_on_it(public: Cloud) -> None:
         assert "5000" in accept
         assert "8775" not in accept
         assert drop == "counter drop"
-    assert "ip daddr 10.71.5.11 tcp dport { 22 } counter drop" in rules[:ssh]
+    assert "ip daddr 10.71.5.11/32 tcp dport { 22 } counter drop" in rules[:ssh]
 
 
 @pytest.mark.parametrize(
