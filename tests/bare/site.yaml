@@ -55,5 +55,5 @@ timers:  # five hosts share the cores of one test machine
 
 services:
   nova-compute: {allow_emulation: true}  # a test machine seldom has KVM
-  # As in a lab. On slow cores, a login at 12 rounds takes over half of the token probe's deadline.
-  keystone: {password_hash_rounds: 4}
+  # On slow cores, a login at 12 rounds or with a cold cache takes over half of the token probe's deadline.
+  keystone: {password_hash_rounds: 4, cache_seconds: 600}

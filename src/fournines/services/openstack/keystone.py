@@ -68,8 +68,8 @@ class KeystoneOptions(Options):
     token_expiration_seconds: PositiveInt = 3600
     """Lifetime of a token."""
     cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
-    """Shortens the lifetime of Keystone's cache entries: 5 seconds for tokens, 10 for roles, 60 for the catalogue and
-    20 for the rest. It lengthens none, so that access which was taken away ends within a minute."""
+    """Lifetime of Keystone's cache entries, 600 at most, and 60 for tokens. By default 5 to 20, so that access which
+    was taken away ends within a minute even if a controller misses the invalidation. Longer ones save CPU."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
     domains: identity.Domains = Field(default_factory=dict[str, identity.Domain])

@@ -25,9 +25,15 @@ CATALOG_S = 60
 """It decides on no access."""
 
 
-def keystone_seconds(limit: int | None) -> dict[str, int]:
-    """Section of keystone.conf -> lifetime of its entries. `cache` has the default of the sections not named here."""
-    seconds = {
+def keystone_seconds(chosen: int | None) -> dict[str, int]:
+    """Section of keystone.conf -> lifetime of its entries. `cache` has the default of the sections not named here.
+
+    `chosen`: the option `cache_seconds`, which replaces the lifetimes of records and roles.
+    """
+    if chosen:
+        records = dict.fromkeys(("cache", "identity", "role"), chosen)
+        return records | dict.fromkeys(("revoke", "token", "catalog"), min(chosen, CATALOG_S))
+    return {
         "cache": RECORD_S,
         # These two have a default of their own: 600 and 3600.
         "identity": RECORD_S,
@@ -36,4 +42,3 @@ def keystone_seconds(limit: int | None) -> dict[str, int]:
         "token": TOKEN_S,
         "catalog": CATALOG_S,
     }
-    return {section: min(each, limit or each) for section, each in seconds.items()}

@@ -53,7 +53,7 @@ def told_s(roles, left_s):
     return (dt.datetime.fromisoformat(json.loads(bodies[-1])["token"]["expires_at"]) - now).total_seconds()
 
 
-@pytest.mark.parametrize("chosen", [None, 10, 600])
+@pytest.mark.parametrize("chosen", [None, 5])
 @pytest.mark.parametrize("provider", ["lab", "ssh"])
 def test_the_caches_add_up_to_less_than_a_minute(cloud, vault, provider, chosen):
     cloud = replace(cloud, provider=provider)
@@ -62,8 +62,9 @@ def test_the_caches_add_up_to_less_than_a_minute(cloud, vault, provider, chosen)
     assert keystone_s(cloud, vault, chosen) + max(middleware_s, gateway_s) + IN_FLIGHT_S <= 60
 
 
-def test_the_option_shortens_keystones_caches(cloud, vault):
-    assert keystone_s(cloud, vault, 1) == 3
+@pytest.mark.parametrize(("chosen", "stale_s"), [(1, 3), (600, 1260)])
+def test_the_option_sets_keystones_caches(cloud, vault, chosen, stale_s):
+    assert keystone_s(cloud, vault, chosen) == stale_s
 
 
 def test_every_api_has_the_short_cache(metal, vault):
