@@ -10,6 +10,8 @@ from gate_support import CONTROLLERS, DONORS, guest, recovery_key_file, run_dril
 from probe_support import failed_requests, probe_during
 from shared_install import shared_install
 
+from fournines.errors import HostError
+
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 
 
@@ -26,11 +28,12 @@ def site(lab_state, request):
 
 def test_verify_resizes_a_guest(site):
     trips = {trip["service"]: trip for trip in site.json("verify", "--within", "900", timeout=1800)["verified"]}
-    # The scheduler prefers the emptier host, which may be the guest's own. The commands must work between hosts too.
+    # The scheduler prefers the emptier host, which may be the guest's own. The login must work between hosts too.
     assert "resized" in trips["nova-compute"]["detail"]
-    as_nova = ("setpriv", "--reuid=nova", "--regid=nova", "--clear-groups")
-    for command in ("mkdir -p", "rm -rf"):
-        site.on("g1", *as_nova, "ssh", site.cloud.host("g2").management, f"{command} /var/lib/nova/instances/test")
+    ssh = ("setpriv", "--reuid=nova", "--regid=nova", "--clear-groups", "ssh", site.cloud.host("g2").management)
+    site.on("g1", *ssh, "true")
+    with pytest.raises(HostError, match="not allowed"):
+        site.on("g1", *ssh, "mkdir -p /var/lib/nova/instances/test")
 
 
 def test_access_rules_are_enforced_by_every_api(site):
