@@ -9,7 +9,7 @@ generated, and the rest is left unchanged. WHAT is one of:
     compare ONE OTHER  the output of `nines predict ONE OTHER`
     index              a table row for every other page in the folder
 
-The last two columns of a prediction are simulated, and another numpy version may draw different numbers, so
+Two columns of a prediction are simulated, and another numpy version may draw different numbers, so
 `--check` ignores them.
 """
 

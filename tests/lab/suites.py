@@ -44,7 +44,7 @@ SUITES = {
     ),
     "guests": (
         "the default lab's up; routers and instance HA",
-        ("guests", "status_lines", "instance_ha", "unfenceable"),
+        ("guests", "status_lines", "members_and_hosts", "instance_ha", "unfenceable"),
     ),
     "evacuation": (
         "a compute host dies with guests in every state",

@@ -82,6 +82,7 @@ def test_status_lists_hosts_in_maintenance(width: int) -> None:
         "certificates": {},
         "clouds_yaml": None,
         "problems": [],
+        "maintenance_unknown": [],
     }
     status_table.draw(found | {"maintenance": {"s1": ["storage", "control"]}, "ok": True, "cloud": "lab"}, console)
     assert line in console.export_text()

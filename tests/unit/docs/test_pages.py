@@ -75,7 +75,7 @@ def test_a_stale_page_is_reported_and_regenerated(folder: Path, old: str, new: s
 
 def test_simulated_columns_may_differ(folder: Path) -> None:
     page = folder / "lab.md"
-    simulated = re.compile(r"(?<= met)(?: \| [0-9.]+){2} \|$", re.MULTILINE)
+    simulated = re.compile(r"(?<= met\*\*)(?: \| [0-9.]+){2} \|")
     text, number = simulated.subn(" | 0.50 | 2 |", page.read_text())
     assert number > 5
     page.write_text(text)

@@ -16,7 +16,7 @@ from fournines.services.pacemaker import cib
 from fournines.state import Vault
 
 CLOUDS = Path(__file__).parents[3] / "clouds"
-LAB, METAL = CLOUDS / "anycast.yaml", CLOUDS / "metal-example.yaml"
+LAB, METAL = CLOUDS / "anycast.yaml", CLOUDS / "three-controllers.yaml"
 ANYCAST = ("services.haproxy.strategy=anycast", "networks.management.vip=192.168.99.1")
 
 
