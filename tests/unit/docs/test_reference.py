@@ -107,5 +107,6 @@ def test_every_fault_has_a_class():
 
 
 def test_every_code_is_listed():
-    assert first_cells(reference.render("codes.md") + reference.render("codes-m-z.md")) - {"Code"} == {*codes.catalogue()}
+    pages = reference.render("codes.md") + reference.render("codes-m-z.md")
+    assert first_cells(pages) - {"Code"} == {*codes.catalogue()}
     assert first_cells(reference.render("findings.md")) - {"Code"} == {*checks.codes()}

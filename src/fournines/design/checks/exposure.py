@@ -64,7 +64,8 @@ def passwords_in_clear(cloud: Cloud) -> Iterable[Finding]:
             why = f"the domain {name} has no ca_file, so its users' passwords reach the LDAP server in clear"
             yield PASSWORD.found("keystone", why, ("services", "keystone", "domains", name, "ldap"))
     for name, receiver in _entries(cloud, "monitoring", "receivers").items():
-        url = urlsplit((receiver["webhook"] or {}).get("url") or "")
+        webhook: Mapping[str, Any] = receiver["webhook"] or {}
+        url = urlsplit(str(webhook.get("url") or ""))
         if url.scheme == "http" and url.password:
             why = f"the webhook of {name} has a password in an http:// URL"
             loc = ("services", "monitoring", "receivers", name, "webhook")

@@ -31,8 +31,8 @@ def keystone_seconds(chosen: int | None) -> dict[str, int]:
     `chosen`: the option `cache_seconds`, which replaces the lifetimes of records and roles.
     """
     if chosen:
-        records = dict.fromkeys(("cache", "identity", "role"), chosen)
-        return records | dict.fromkeys(("revoke", "token", "catalog"), min(chosen, CATALOG_S))
+        short = min(chosen, CATALOG_S)
+        return {"cache": chosen, "identity": chosen, "role": chosen, "revoke": short, "token": short, "catalog": short}
     return {
         "cache": RECORD_S,
         # These two have a default of their own: 600 and 3600.
