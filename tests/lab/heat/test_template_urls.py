@@ -95,9 +95,7 @@ def panel(built_lab, member):
             return session.post(url + path, form, headers={"Referer": url + path}, allow_redirects=False, **trust)
 
         login = member.config.auth
-        assert post(
-            "/auth/login/", username=login["username"], password=login["password"], region="0"
-        ).is_redirect
+        assert post("/auth/login/", username=login["username"], password=login["password"], region="0").is_redirect
         yield lambda **fields: post("/project/stacks/select_template", environment_source="raw", **fields)
 
 
