@@ -22,7 +22,7 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-RELEASES = ("8a3dc1c0", "fc8bf788")
+RELEASES = ("8a3dc1c0", "fc8bf788", "25ea30bf")
 BUCKET = "before-upgrade"
 
 
@@ -110,9 +110,10 @@ def test_apply_keeps_the_hosts_the_guest_its_volume_the_objects_and_the_secrets(
     store = s3(client(released), "radosgw", access, secret)
     assert {key: store.get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in objects} == objects
     # Compute hosts must lose their certificates of the controllers' CA.
-    reissued = {f"{name}-{host.name}" for name in ("libvirt", "qemu") for host in released.cloud.having("compute")}
+    of_nodes = {f"{name}-{host.name}" for name in ("libvirt", "qemu") for host in released.cloud.having("compute")}
+    reissued = set() if "node-ca.key" in keys else of_nodes
     assert {name[:-4] for name in keys if (folder / name).read_bytes() != keys[name]} == reissued
-    issuers = {released.state.vault().certificates()[name].issuer for name in reissued}
+    issuers = {released.state.vault().certificates()[name].issuer for name in of_nodes}
     assert issuers == {x509.load_pem_x509_certificate((folder / "node-ca.crt").read_bytes()).subject}
     assert json.loads((folder / "secrets.json").read_text()).items() >= secrets.items()
 
