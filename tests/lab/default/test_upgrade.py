@@ -111,7 +111,8 @@ def test_apply_keeps_the_hosts_the_guest_its_volume_the_objects_and_the_secrets(
     assert {key: store.get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in objects} == objects
     # Compute hosts must lose their certificates of the controllers' CA.
     of_nodes = {f"{name}-{host.name}" for name in ("libvirt", "qemu") for host in released.cloud.having("compute")}
-    reissued = set() if "node-ca.key" in keys else of_nodes
+    # Nothing renews the certificate of a lab's BMCs, so it now lasts as long as the CA.
+    reissued = {"bmc"} if "node-ca.key" in keys else {"bmc", *of_nodes}
     assert {name[:-4] for name in keys if (folder / name).read_bytes() != keys[name]} == reissued
     issuers = {released.state.vault().certificates()[name].issuer for name in of_nodes}
     assert issuers == {x509.load_pem_x509_certificate((folder / "node-ca.crt").read_bytes()).subject}
