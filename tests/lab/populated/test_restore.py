@@ -136,11 +136,40 @@ def test_a_bucket_gets_one_nightly_backup(built_lab, site, admin, key, tmp_path)
         site.nines("apply", timeout=1500)
 
 
+def back_up_a_snapshot(admin):
+    """Returns the IDs of a new volume and of the backup, whose image Cinder names after the volume alone."""
+    cinder = admin.block_storage
+    volume = cinder.create_volume(size=1)
+    wait_available(cinder.get_volume, volume.id)
+    snapshot = cinder.create_snapshot(volume_id=volume.id)
+    wait_available(cinder.get_snapshot, snapshot.id)
+    backup = cinder.create_backup(volume_id=volume.id, snapshot_id=snapshot.id)
+    wait_available(cinder.get_backup, backup.id)
+    wait_available(cinder.get_snapshot, snapshot.id)
+    return volume.id, backup.id
+
+
+def assert_backup_is_usable(site, admin, volume, backup):
+    """Deletes both afterwards."""
+    cinder = admin.block_storage
+    assert cinder.get_backup(backup).status == "available"
+    assert f"volume-{volume}.backup.base" in site.on(site.cloud.having("storage")[0].name, "rbd", "ls", "backups")
+    assert [each for each in site.json("repair", "--dry-run", exits=(0, 1))["left"] if volume in each["id"]] == []
+    cinder.post(f"/backups/{backup}/restore", json={"restore": {"volume_id": volume}}, raise_exc=True)
+    wait_available(cinder.get_volume, volume)
+    wait_available(cinder.get_backup, backup)
+    cinder.delete_backup(backup)
+    wait_until(lambda: cinder.find_backup(backup) is None, "the backup's deletion")
+    assert cinder.delete(f"/volumes/{volume}?cascade=true").ok
+    wait_until(lambda: cinder.find_volume(volume) is None, "the volume's deletion")
+
+
 def test_a_dropped_table_is_restored_also_after_kills(site, admin, key):
     first, demo = controllers(site)[0], site.json("demo")
     flavor = admin.compute.create_flavor(name=f"é'-{uuid.uuid4()}", ram=64, vcpus=1, disk=1)
     deleted = admin.block_storage.create_volume(size=1)
     wait_available(admin.block_storage.get_volume, deleted.id)
+    saved, backup = back_up_a_snapshot(admin)
     before, taken = rows(site, first), site.json("backup")
     admin.block_storage.delete_volume(deleted)
     created = admin.block_storage.create_volume(size=1)
@@ -170,6 +199,8 @@ def test_a_dropped_table_is_restored_also_after_kills(site, admin, key):
     opening = "age -d -i $0 | tar -xO databases.sql.gz | gunzip"
     assert created.id.encode() in subprocess.check_output(["sh", "-c", opening, key], input=replaced)
     site.wait_healthy()
+    assert backup not in {each["id"] for each in done["repairs"]}
+    assert_backup_is_usable(site, admin, saved, backup)
     # Nova, Placement and Neutron agree on the guest's host, or it could not move back.
     site.nines("maintain", moved_to)
     site.nines("maintain", moved_to, "--done")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from fournines.model.steps import Command
 from fournines.ops.facts import members
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import cells, rbd, volumes
+from fournines.ops.restore import cells, rbd, volume_backups
 from fournines.ops.restore.guests import current
 from fournines.ops.restore.nova_rows import Survivors
 from fournines.ops.restore.sql import literal, select
@@ -118,9 +118,10 @@ def find(site: Site, actual: Survivors, loaded: Collection[str]) -> list[Differe
             " JOIN cinder.volumes v ON v.id = s.volume_id WHERE s.deleted = 0",
         )
     if ceph.backups is not None and "cinder" in loaded:
+        stored = volume_backups.stored(volume_backups.read(site), ceph.backups)
         found += against(
             "backup",
-            {key: f"in the image {name}" for key, name in volumes.backups_in(ceph.backups).items()},
+            {key: f"in the image {name}" for key, name in stored.items()},
             f"SELECT id, COALESCE(display_name, ''), container = {literal(pool_name(cloud, 'backups'))}"
             " FROM cinder.backups WHERE deleted = 0",
         )

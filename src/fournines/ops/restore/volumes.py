@@ -7,10 +7,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import rbd
+from fournines.ops.restore import rbd, volume_backups
 from fournines.ops.restore.guests import Domain
 from fournines.ops.restore.sql import Repair, literal, lock_guest, rows
-from fournines.services.ceph.cluster import pool_name
 
 MAINTENANCE = "maintenance"
 """In this status Cinder refuses to attach, extend, revert or delete a volume. Only an admin can reset it."""
@@ -114,9 +113,7 @@ def repairs(site: Site, ceph: rbd.Inventory, domains: Iterable[Domain]) -> Itera
         detail = "is not RBD: compare the sizes and snapshots of its volumes with the storage"
         yield Repair("backend", backend, detail, needs_operator=True)
     if ceph.backups is not None:
-        source = "cinder.backups WHERE deleted = 0 AND service LIKE '%ceph%' AND container = "
-        found = rows(site, "id, status", source + literal(pool_name(site.cloud, "backups")))
-        yield from backup_repairs({row[0]: row[1] for row in found}, ceph.backups)
+        yield from volume_backups.repairs(volume_backups.read(site), ceph.backups, ceph.since)
 
 
 def _volume_repairs(volume: Volume, wanted: Decision, attachments: Mapping[str, str]) -> Iterator[Repair]:
@@ -160,25 +157,6 @@ def snapshot_repairs(volume: Volume, image: rbd.Image, known: Mapping[str, str])
             yield _set_status("snapshot", key, "available", f"it was {status}, and is in Ceph")
         elif key not in actual and status not in ("error", "deleted"):
             yield _set_status("snapshot", key, "error", "it is not in Ceph")
-
-
-def backups_in(pool: rbd.Pool) -> dict[str, str]:
-    """Backup -> its image. An image is named after its first backup, which may be deleted before the later ones."""
-    found: dict[str, str] = {}
-    for name, image in pool.items():
-        own = rbd.ids(image.snapshots, r"backup\.", r"\.snap\..*") or rbd.ids([name], r"volume-.*\.backup\.")
-        found |= dict.fromkeys(own, name)
-    return found
-
-
-def backup_repairs(known: Mapping[str, str], pool: rbd.Pool) -> Iterator[Repair]:
-    """`known`: backup -> status. Restoring one whose snapshot is gone would fill a volume with another's data. Pure."""
-    actual = backups_in(pool)
-    for key, status in known.items():
-        if key not in actual and status in ("available", "restoring"):
-            yield _set_status("backup", key, "error", "it is not in Ceph")
-        elif key in actual and status in ("creating", "deleting"):
-            yield _set_status("backup", key, "error", f"it was {status}, and may be incomplete")
 
 
 def _set_status(kind: str, key: str, status: str, why: str) -> Repair:

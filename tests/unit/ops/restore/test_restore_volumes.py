@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from fournines.ops.restore.rbd import GIB, Image, Inventory
 from fournines.ops.restore.sql import literal
-from fournines.ops.restore.volumes import Decision, Volume, backup_repairs, decide, snapshot_repairs
+from fournines.ops.restore.volumes import Decision, Volume, decide, snapshot_repairs
 
 HEADER = 2068480
 A, B, C = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "abc")
@@ -73,12 +73,6 @@ def test_snapshots_follow_ceph():
         B: "is set to available: it was deleting, and is in Ceph",
         C: "is set to error: it is not in Ceph",
     }
-
-
-def test_a_backup_is_gone_with_its_snapshot_although_its_image_stays():
-    pool = {f"volume-v.backup.{A}": Image(GIB, snapshots={f"backup.{B}.snap.1.5": (GIB, 1)})}
-    pool[f"volume-w.backup.{C}"] = Image(GIB)
-    assert [each.id for each in backup_repairs(dict.fromkeys((A, B, C), "available"), pool)] == [A]
 
 
 def test_text_stays_text():
