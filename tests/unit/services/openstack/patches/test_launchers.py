@@ -25,6 +25,7 @@ from nova.storage.rbd_utils import RBDDriver, RbdProxy
 from nova.virt import node
 
 class Manager:
+    driver = SimpleNamespace(migrate_disk_and_power_off=None, finish_revert_migration=None)
     def __getattr__(self, name): return lambda: None
 
 def main():

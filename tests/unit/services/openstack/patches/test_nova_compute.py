@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from fournines.services.openstack.patches.onhost.nova_compute import (
+    HOST_BOUND_METHODS,
     accept_affinity_groups,
     drop_if_stale,
 )
@@ -58,6 +59,32 @@ def test_a_returning_destination_does_not_resume_a_cancelled_resize(task, result
     manager = SimpleNamespace(host="g2", prep_resize=lambda context, image, instance: "claimed")
     prepare = drop_if_stale(manager, "prep_resize", lambda *_: guest("g1", task))
     assert prepare(SimpleNamespace(elevated=dict), image={}, instance=guest("g1", "resize_prep")) == result
+
+
+@pytest.mark.parametrize(
+    ("name", "task"),
+    [
+        ("finish_resize", "resize_migrated"),
+        ("revert_resize", "resize_reverting"),
+        ("finish_revert_resize", "resize_reverting"),
+    ],
+)
+def test_a_returning_host_does_not_resume_a_resize_whose_guest_was_reset(name, task):
+    manager = SimpleNamespace(host="g1", **{name: lambda context, instance: "ran"})
+
+    def request(task_now):
+        guarded = drop_if_stale(manager, name, lambda *_: guest("g2", task_now))
+        return guarded(SimpleNamespace(elevated=dict), instance=guest("g2", task))
+
+    assert [request(each) for each in (task, "deleting", None)] == ["ran", "ran", None]
+
+
+@pytest.mark.parametrize(("host", "result"), [("g2", "confirmed"), ("g3", None)])
+def test_a_returning_source_does_not_confirm_for_a_guest_that_has_moved_on(host, result):
+    assert "confirm_resize" in HOST_BOUND_METHODS
+    manager = SimpleNamespace(host="g1", confirm_resize=lambda context, instance: "confirmed")
+    confirm = drop_if_stale(manager, "confirm_resize", lambda *_: guest(host, None))
+    assert confirm(SimpleNamespace(elevated=dict), instance=guest("g2", None)) == result
 
 
 class ViolationError(Exception):

@@ -145,6 +145,7 @@ def symbols(*names):
                 "nova_grants",
                 "nova_node",
                 "nova_rebuild",
+                "nova_resize",
                 "nova_snapshots",
                 "neutron_openvswitch_agent",
                 "ceilometer_polling",

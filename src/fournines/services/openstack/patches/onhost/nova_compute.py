@@ -1,4 +1,4 @@
-"""nova-compute, with three patches besides those of `nova_grants.py`, `nova_node.py` and `nova_snapshots.py`.
+"""nova-compute, with three patches besides `nova_grants.py`, `nova_node.py`, `nova_resize.py` and `nova_snapshots.py`.
 
 1. It drops stale requests. RPC messages for a dead host wait in its queue, and Nova 31.0 runs them when the host
    returns, although its guests have been evacuated. `start_instance` and `rescue_instance` then start a guest a second
@@ -17,17 +17,20 @@ from typing import Any
 
 from fournines.services.openstack.patches.onhost.nova_grants import grant_migrations
 from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
+from fournines.services.openstack.patches.onhost.nova_resize import remove_leftover_folders, remove_leftover_snapshots
 from fournines.services.openstack.patches.onhost.nova_snapshots import remove_backup_snapshots
 
 GUARDED_METHODS = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
 """Requests that run only if the guest's host and task state are unchanged."""
+CANCELLABLE_METHODS = ("prep_resize", "finish_resize", "revert_resize", "finish_revert_resize")
+"""Steps of a resize that recovery or instance HA ends, by clearing the task state, while their host is dead."""
 HOST_BOUND_METHODS = (
     *("pause_instance", "unpause_instance", "suspend_instance", "resume_instance", "unrescue_instance"),
-    *("live_migration", "prep_resize", "resize_instance", "finish_resize", "revert_resize", "finish_revert_resize"),
+    *("live_migration", "resize_instance", "confirm_resize", *CANCELLABLE_METHODS),
     *("shelve_instance", "reserve_block_device_name", "attach_volume", "detach_volume", "detach_interface"),
 )
 """Requests whose task state may change while they wait. Even a failing one would set the guest to ERROR, or delete
-an attachment that it uses on its new host."""
+an attachment that it uses on its new host. A late confirmation would delete the snapshot of the guest's next resize."""
 
 
 def drop_if_stale(manager: Any, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
@@ -40,8 +43,7 @@ def drop_if_stale(manager: Any, name: str, current: Callable[[Any, str], Any]) -
             return (now.host, now.task_state) != (then.host, then.task_state)
         # Nova itself handles a deleted guest.
         now = current(context.elevated(read_deleted="yes"), then.uuid)
-        # Recovery cancels a resize whose destination is dead.
-        cancelled = name == "prep_resize" and not now.deleted and now.task_state is None
+        cancelled = name in CANCELLABLE_METHODS and not now.deleted and now.task_state is None
         return cancelled or now.host not in (None, then.host, manager.host)
 
     @wraps(original)
@@ -86,6 +88,8 @@ def main(*more: Callable[[], None]) -> "int | None":
         violation = import_module("nova.exception").GroupAffinityViolation
         server.manager._validate_instance_group_policy = accept_affinity_groups(server.manager, violation)
         remove_backup_snapshots()
+        remove_leftover_snapshots(server.manager.driver)
+        remove_leftover_folders(server.manager, objects.Instance.get_by_uuid)
         serve(server, **options)
 
     service.serve = serve_guarded
