@@ -233,6 +233,59 @@ def test_lost_moves_and_rebuilds_end(lab, project, member, sdk):
     wait_states(api, dict.fromkeys(servers, "ACTIVE"))
 
 
+def test_an_abandoned_resize_leaves_nothing_that_breaks_the_next(lab, project, member):
+    api = project.admin
+    boot = project.prepare_servers(member)
+    servers = [begin(member.api, SERVER, name="test", **boot) for _ in range(2)]
+    abandoned, waiting = servers
+
+    def act(server, verb, status, body=None):
+        api.call("POST", "nova", f"{server.path}/action", {verb: body})
+        wait_states(api, {server: status})
+
+    def has_snapshot(server):
+        return "nova-resize" in lab.on("s1", "rbd", "snap", "ls", f"vms/{server.id}_disk")
+
+    def migrations(server):
+        found = api.all("nova", f"/os-migrations?instance_uuid={server.id}", "migrations")
+        return [each["status"] for each in found]
+
+    wait_states(api, dict.fromkeys(servers, "ACTIVE"))
+    for server in servers:
+        act(server, "migrate", "VERIFY_RESIZE")
+        assert has_snapshot(server)
+    # Instance HA resets the state too, when no host can confirm the resize.
+    act(abandoned, "os-resetState", "ACTIVE", {"state": "active"})
+    wait_for(lambda: (migrations(abandoned), has_snapshot(abandoned)), (["error"], False))
+    assert (migrations(waiting), has_snapshot(waiting)) == (["finished"], True)
+    act(waiting, "revertResize", "ACTIVE")
+    # A leftover that recovery has not removed: nova-compute must.
+    lab.on("s1", "rbd", "snap", "create", "--no-progress", f"vms/{abandoned.id}_disk@nova-resize")
+    act(abandoned, "migrate", "VERIFY_RESIZE")
+    act(abandoned, "confirmResize", "ACTIVE")
+    assert [each for each in servers if has_snapshot(each)] == []
+
+
+def test_a_deleted_volume_is_erased_after_its_last_clone(lab, member):
+    api = member.api
+    origin = member.create(VOLUME, "available", {"size": 1})
+    clone = member.create(VOLUME, "available", {"size": 1, "source_volid": origin.id})
+
+    def delete(volume):
+        api.call("DELETE", "cinder", volume.path)
+        wait_states(api, {volume: GONE})
+        parallel(lambda host: lab.on(host, "touch", RESCAN), CONTROLLERS)
+
+    def is_stored():
+        return f"volume-{origin.id}.deleted" in lab.on("s1", "rbd", "ls", "volumes")
+
+    delete(origin)
+    assert lab.json("repair", "--dry-run")["left"] == []
+    assert is_stored()
+    delete(clone)
+    wait_for(is_stored, False)
+
+
 def begin_stack(api, seconds):
     slow = {"type": "OS::Heat::TestResource", "properties": {"action_wait_secs": {"create": seconds}}}
     body = {"stack_name": "test", "template": {"heat_template_version": "2021-04-16", "resources": {"slow": slow}}}

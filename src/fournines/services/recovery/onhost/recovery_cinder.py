@@ -91,11 +91,35 @@ def backups(access: Access) -> Iterator[Operation]:
     )
     for row in access.rows("cinder", query, tuple(remedies)):
         queues = [Queue("cinder", f"cinder-backup.{row['host']}", host=row["host"])] if row["host"] else []
-        yield _operation("backup", row, (remedies[row["status"]], partial(_end_backup, access, row)), (), *queues)
+        remedy = remedies[row["status"]], partial(_end_backup, access, row)
+        if row["status"] == "deleting" and (other := _endangered_backup(access, row)):
+            reason = f"deleting it would erase the data of backup {other}"
+            remedy = f"set it to error: {reason}", partial(_end_backup, access, row, f"Delete it last: {reason}.")
+        yield _operation("backup", row, remedy, (), *queues)
 
 
-def _end_backup(access: Access, row: Row) -> None:
-    """The API's reset ignores a backup that no daemon has begun. The backup changes last, so that a retry finds it."""
+def _endangered_backup(access: Access, row: Row) -> str | None:
+    """If Cinder's Ceph driver cannot find the image of a backup that it deletes, it erases `volume-ID.backup.base`.
+    That holds the backup of one of the volume's snapshots."""
+    query = (
+        "SELECT id FROM backups WHERE deleted = 0 AND volume_id = %s AND container = %s AND snapshot_id IS NOT NULL"
+        " AND status IN ('creating', 'available', 'restoring') AND service LIKE %s"
+    )
+    others = access.rows("cinder", query, row["volume_id"], row["container"], "%ceph%")
+    if not others:
+        return None
+    image = f"volume-{row['volume_id']}.backup.{row['id']}"
+    if row["service_metadata"]:
+        image = json.loads(row["service_metadata"])["base"]
+    user = access.options("cinder")["DEFAULT"]["backup_ceph_user"]
+    return None if image in access.rbd(user, "ls", row["container"]).splitlines() else others[0]["id"]
+
+
+def _end_backup(access: Access, row: Row, refusal: str = "") -> None:
+    """The API's reset ignores a backup that no daemon has begun. The backup changes last, so that a retry finds it.
+
+    `refusal`: why a deletion is not repeated.
+    """
     if row["host"] in access.config["hosts"]:
         # A returning host would run the dead daemon's requests, and overwrite the volume's later status.
         with access.broker("cinder") as connection, connection.channel() as channel:
@@ -115,9 +139,9 @@ def _end_backup(access: Access, row: Row) -> None:
             _release(access, "snapshots", row["snapshot_id"], "backing-up", "available")
         else:
             _release(access, "volumes", row["volume_id"], "backing-up", _idle_status(row))
-    reason = row["fail_reason"] or "The operation was interrupted."
+    reason = refusal or row["fail_reason"] or "The operation was interrupted."
     access.update("cinder", "backups", _unchanged(row), {"status": "error", "fail_reason": reason})
-    if row["status"] == "deleting":
+    if row["status"] == "deleting" and not refusal:
         access.request("cinder", "DELETE", f"/backups/{row['id']}")
 
 

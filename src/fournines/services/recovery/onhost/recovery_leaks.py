@@ -1,7 +1,7 @@
 """RBD images and allocations that no database knows.
 
 After a restore these are customers' newest data, so an operator must confirm, and images only go to the trash. A
-restore can lose a row, but never marks one as deleted: the disk of a guest with such a row needs no confirmation. Each
+restore can lose a row, but never marks one as deleted: a guest or volume with such a row needs no confirmation. Each
 listing precedes its query, because a row is created before what it describes.
 """
 
@@ -12,26 +12,63 @@ from functools import partial
 
 from fournines.services.recovery.onhost.recovery_access import Access, timestamp
 from fournines.services.recovery.onhost.recovery_glance import discard_upload
-from fournines.services.recovery.onhost.recovery_rbd import destroy, header, remove, trash
+from fournines.services.recovery.onhost.recovery_rbd import destroy, has_clones, header, remove, snapshots, trash
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
 LEAKED = "leaked"
 _UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_VOLUMES = "SELECT id FROM volumes WHERE deleted = 0 UNION SELECT _name_id FROM volumes WHERE deleted = 0"
+_INTERNAL_SNAPSHOT = r".*\.clone_snap|backup\..*\.snap\..*"
 
 
 def volume_data(access: Access) -> Iterator[Operation]:
-    options = access.options("cinder")
-    pools = {options[each]["rbd_pool"]: options[each]["rbd_user"] for each in access.config["rbd_backends"]}
-    for pool, user in pools.items():
+    for pool, user in _volume_pools(access).items():
         found = _listing(access, "cinder", user, pool, f"volume-({_UUID})")
-        query = "SELECT id FROM volumes WHERE deleted = 0 UNION SELECT _name_id FROM volumes WHERE deleted = 0"
-        for each in _unknown(access, user, found, _ids(access, "cinder", query)):
+        for each in _unknown(access, user, found, _ids(access, "cinder", _VOLUMES)):
             yield _with_owner(access, each, "SELECT project_id project FROM volumes WHERE id = %s")
-    user, pool = (options["DEFAULT"][f"backup_ceph_{key}"] for key in ("user", "pool"))
-    found = _listing(access, "cinder", user, pool, rf"volume-{_UUID}\.backup\.({_UUID})")
-    rows = access.rows("cinder", "SELECT id, service_metadata FROM backups WHERE deleted = 0")
-    for each in _unknown(access, user, found, set(re.findall(_UUID, str(rows)))):
+
+
+def deleted_volumes(access: Access) -> Iterator[Operation]:
+    """Cinder only renames a deleted volume that was ever cloned. Cinder 26 does not remove it with its last clone."""
+    query = "SELECT project_id FROM volumes WHERE deleted <> 0 AND (id = %s OR _name_id = %s)"
+    for pool, user in _volume_pools(access).items():
+        found = _listing(access, "cinder", user, pool, rf"volume-({_UUID})\.deleted")
+        for each in _unknown(access, user, found, _ids(access, "cinder", _VOLUMES)):
+            if each.automatic:
+                yield each
+                continue
+            if has_clones(access, user, each.id):
+                continue
+            # Any other snapshot is a customer's or an operator's, which Cinder may not have known.
+            disposable = all(re.fullmatch(_INTERNAL_SNAPSHOT, name) for name in snapshots(access, user, each.id))
+            rows = access.rows("cinder", query, each.related[0], each.related[0])
+            project = (rows[0]["project_id"] or "") if rows else ""
+            if rows and disposable:
+                action = partial(destroy, access, user, each.id)
+                remedy = "delete this data of a deleted volume"
+                yield replace(each, remedy=remedy, action=action, automatic=True, project=project)
+            else:
+                action = partial(trash, access, user, each.id, keep_snapshots=not disposable)
+                yield replace(each, action=action, project=project)
+
+
+def backup_data(access: Access) -> Iterator[Operation]:
+    """An image is named after the first backup of its chain, or after its volume alone if it is of a snapshot."""
+    options = access.options("cinder")["DEFAULT"]
+    user = options["backup_ceph_user"]
+    pool = options["backup_ceph_pool"]
+    chains = _listing(access, "cinder", user, pool, rf"volume-{_UUID}\.backup\.({_UUID})")
+    bases = _listing(access, "cinder", user, pool, rf"volume-({_UUID})\.backup\.base")
+    rows = access.rows("cinder", "SELECT id, volume_id, service_metadata FROM backups WHERE deleted = 0")
+    for each in _unknown(access, user, chains, set(re.findall(_UUID, str(rows)))):
         yield _with_owner(access, each, "SELECT project_id project FROM backups WHERE id = %s")
+    # Cinder also looks there for any backup whose row names no image.
+    known = {row["volume_id"] for row in rows if not row["service_metadata"]}
+    known |= set(re.findall(rf"volume-({_UUID})\.backup\.base", str(rows)))
+    for each in _unknown(access, user, bases, known):
+        yield _with_owner(
+            access, each, "SELECT project_id project FROM backups WHERE volume_id = %s ORDER BY created_at DESC"
+        )
 
 
 def image_data(access: Access) -> Iterator[Operation]:
@@ -83,6 +120,12 @@ def allocations(access: Access) -> Iterator[Operation]:
         for row in access.rows("placement", query, each):
             leak = replace(leak, project=row["project"], created=timestamp(row["created_at"]))
         yield leak
+
+
+def _volume_pools(access: Access) -> dict[str, str]:
+    """Pool -> its Ceph user."""
+    options = access.options("cinder")
+    return {options[each]["rbd_pool"]: options[each]["rbd_user"] for each in access.config["rbd_backends"]}
 
 
 def _with_owner(access: Access, leak: Operation, query: str) -> Operation:

@@ -14,7 +14,7 @@ _UNMARKED = ("queued", "preparing", "running")
 """The statuses in which a live migration belongs to a thread without a marker."""
 _ENDED = ("completed", "confirmed", "reverted", "done", "error", "failed", "cancelled")
 _QUEUES = (Queue("nova", "conductor"), Queue("nova", "scheduler"))
-_LIVING = "SELECT host FROM services WHERE deleted = 0 AND topic = 'compute' AND NOT forced_down"
+LIVING = "SELECT host FROM services WHERE deleted = 0 AND topic = 'compute' AND NOT forced_down"
 
 
 def build_requests(access: Access) -> Iterator[Operation]:
@@ -32,7 +32,7 @@ def servers(access: Access, cell: str) -> Iterator[Operation]:
     """Also those without a task: a starting nova-compute clears it, and leaves the migration and its allocations."""
     query = (
         "SELECT uuid, project_id, host, vm_state, task_state, updated_at FROM instances WHERE deleted = 0"
-        f" AND (host IS NULL OR host IN ({_LIVING})) AND (task_state IS NOT NULL OR vm_state = 'building' OR uuid IN"
+        f" AND (host IS NULL OR host IN ({LIVING})) AND (task_state IS NOT NULL OR vm_state = 'building' OR uuid IN"
         " (SELECT instance_uuid FROM migrations WHERE deleted = 0 AND status IN %s AND migration_type <> 'evacuation'))"
     )
     for row in access.rows("nova", query, _OPEN, cell=cell):
@@ -61,7 +61,7 @@ def on_hosts_of(access: Access, cell: str, guest: Row, operation: Operation, *mo
         " WHERE a.consumer_id = %s"
     )
     nodes = ("", *(each["uuid"] for each in access.rows("placement", query, guest["uuid"])))
-    query = f"{_LIVING} AND (host IN %s OR host IN (SELECT host FROM compute_nodes WHERE uuid IN %s)) ORDER BY host"
+    query = f"{LIVING} AND (host IN %s OR host IN (SELECT host FROM compute_nodes WHERE uuid IN %s)) ORDER BY host"
     hosts = [each["host"] for each in access.rows("nova", query, (guest["host"], *more_hosts), nodes, cell=cell)]
     return replace(
         operation,

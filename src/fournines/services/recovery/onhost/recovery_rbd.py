@@ -33,6 +33,21 @@ def is_headless(access: Access, user: str, image: str) -> bool:
     return header(access, user, image) is None
 
 
+def snapshots(access: Access, user: str, image: str) -> dict[str, int]:
+    """Name -> ID."""
+    return {each["name"]: each["id"] for each in json.loads(access.rbd(user, "snap", "ls", "--format=json", image))}
+
+
+def has_clones(access: Access, user: str, image: str) -> bool:
+    """Of any snapshot, and also in the trash."""
+    return bool(json.loads(access.rbd(user, "children", "--all", "--format=json", image)))
+
+
+def remove_snapshot(access: Access, user: str, image: str, snapshot_id: int) -> None:
+    """By ID, because a newer snapshot may have taken the name."""
+    access.rbd(user, "snap", "rm", "--no-progress", "--snap-id", str(snapshot_id), image)
+
+
 def remove(access: Access, user: str, image: str) -> None:
     """Fails while a client has the image open. Ceph forgets a dead one after 30 s."""
     access.rbd(user, "rm", "--no-progress", image)
