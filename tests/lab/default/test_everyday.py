@@ -250,3 +250,31 @@ def test_a_qcow2_image_is_converted_for_the_first_volume_only(lab, customer, tmp
 
 def test_a_volume_in_one_of_novas_zones(customer):
     delete_volumes(customer, volume(customer, availability_zone="east"))
+
+
+def test_failed_backups_leave_the_backup_of_a_snapshot_intact(lab, customer):
+    storage = customer.sdk.block_storage
+    source = volume(customer)
+    snapshot = storage.create_snapshot(volume_id=source.id)
+    wait_available(storage.get_snapshot, snapshot.id)
+    intact = storage.create_backup(volume_id=source.id, snapshot_id=snapshot.id)
+    wait_available(storage.get_backup, intact.id)
+    image = f"volume-{source.id}.backup.base"
+
+    def fail_and_delete(**options):
+        failed = storage.create_backup(volume_id=source.id, **options)
+        wait_until(lambda: storage.get_backup(failed.id).status == "error", "the backup to fail")
+        reason = storage.get_backup(failed.id).fail_reason
+        storage.delete_backup(failed)
+        storage.wait_for_delete(failed)
+        assert image in rbd(lab, "ls", "backups")
+        return reason
+
+    assert "only one backup of a snapshot" in fail_and_delete(snapshot_id=snapshot.id)
+    assert "Can't find snapshot from parent" in fail_and_delete(is_incremental=True)
+    storage.delete_backup(intact)
+    storage.wait_for_delete(intact)
+    assert image not in rbd(lab, "ls", "backups")
+    storage.delete_snapshot(snapshot)
+    storage.wait_for_delete(snapshot)
+    delete_volumes(customer, source)

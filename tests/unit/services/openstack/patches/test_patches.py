@@ -106,6 +106,7 @@ def symbols(*names):
                 "nova_lists",
                 "designate_pool",
                 "designate_transfers",
+                "cinder_backup_base",
                 "cinder_backup_hosts",
                 "etcd_locks",
                 "login_retries",

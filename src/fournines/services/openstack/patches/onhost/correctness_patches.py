@@ -3,6 +3,7 @@
 from fournines.services.openstack.patches.onhost import (
     access_rules,
     broker_failover,
+    cinder_backup_base,
     cinder_backup_hosts,
     cinder_conversion,
     cinder_initiators,
@@ -20,6 +21,7 @@ from fournines.services.openstack.patches.onhost import (
 CORRECTNESS_PATCHES = (
     access_rules,
     broker_failover,
+    cinder_backup_base,
     cinder_backup_hosts,
     cinder_conversion,
     cinder_initiators,
