@@ -137,6 +137,12 @@ def test_a_request_is_read_only_up_to_the_limit_unless_it_is_streamed(monkeypatc
         send("/", 11, HTTP_TRANSFER_ENCODING="chunked")
 
 
+@pytest.mark.parametrize(("path", "encoding"), [("/file", "chunked"), ("/", "identity")])
+def test_glance_reads_only_image_data_past_the_limited_input(path, encoding):
+    environ = {"REQUEST_METHOD": "PUT", "PATH_INFO": path, "HTTP_TRANSFER_ENCODING": "chunked", "wsgi.input": None}
+    assert limit_bodies(lambda own, _: own["HTTP_TRANSFER_ENCODING"], 10, "PUT /file")(environ, None) == encoding
+
+
 @pytest.mark.parametrize("service", ["glance", "neutron", "barbican"])
 def test_apis_have_that_limit(cloud, vault, service):
     assert "body-limit = 8388608" in unit_files(cloud, vault, service, f"{service}-api")

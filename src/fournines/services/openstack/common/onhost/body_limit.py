@@ -43,6 +43,9 @@ def limit_bodies(application: Any, limit: int, streamed: str = "") -> "Callable[
             return [body]
         if "HTTP_TRANSFER_ENCODING" in environ:
             environ["wsgi.input"] = LimitedInput(environ["wsgi.input"], limit)
+            if streamed:
+                # Glance reads a `chunked` body from uWSGI itself, past that limit.
+                environ["HTTP_TRANSFER_ENCODING"] = "identity"
         return application(environ, start)
 
     return limited
