@@ -56,7 +56,8 @@ def test_a_compute_hosts_keys_open_no_other(built_lab, sdk, server):
     assert_the_hosts_close(built_lab)
     host = host_of(sdk, server)
     for path in (f"{INSTANCES}/{server.id}/console.log", "/etc/hostname"):
-        with pytest.raises(HostError, match="not allowed"):
+        # sshd does not pass on the error output of SFTP.
+        with pytest.raises(HostError, match="scp: Connection closed"):
             as_nova(built_lab, PEER[host], "scp", f"{host}:{path}", "/dev/null")
     with pytest.raises(HostError, match="not allowed"):
         as_nova(built_lab, PEER[host], "ssh", host, "id")
