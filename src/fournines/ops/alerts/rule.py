@@ -40,6 +40,8 @@ _TICKETS = frozenset(
         *("CERT-RENEWAL-FAILED", "CERT-RENEWAL-UNKNOWN"),
         *(
             "OFFSITE-STALE",
+            "OFFSITE-INCOMPLETE",
+            "OFFSITE-TEST-FAILED",
             "CEPH-HEALTH-CHECK",
             "CEPH-RECOVERY-NO-SPACE",
             "CEPH-DISK-DEAD",

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from pydantic import Field, PositiveInt
+from pydantic import Field, NonNegativeInt, PositiveInt, StrictBool
 
 from fournines.model.cloud import Cloud
 from fournines.services import Options
 from fournines.services.backup import options as backup
 
 NAME = "offsite"
+WORKER = "offsite-worker"
 
 
 class OffsiteOptions(Options):
@@ -21,7 +22,11 @@ class OffsiteOptions(Options):
     keep: PositiveInt = 14
     """The recovery points of this many days are kept. Days without one do not count."""
     streams: PositiveInt = 4
-    """The number of disks and buckets that are copied concurrently."""
+    """The number of disks and buckets that each host copies concurrently."""
+    workers: StrictBool = True
+    """The storage hosts share the copying of disks, and so have the store's key."""
+    verify_days: NonNegativeInt = 30
+    """Each backup restores and compares a share of its data, so that all is tested in this many days. 0: none."""
     upload_megabits: PositiveInt | None = None
     """The bandwidth limit of all streams together, in Mbit/s. Default: none."""
 

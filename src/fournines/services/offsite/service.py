@@ -1,7 +1,7 @@
 """Nightly off-site backups of volumes, guests' disks, images and buckets. Deployed only if the cloud file names it.
 
 Every controller has the job. A lock in Ceph lets one run at a time, and the others then find that night's recovery
-point. The store's format is in docs/recover/offsite.md.
+point. The store's format is in docs/recover/offsite-format.md.
 """
 
 from __future__ import annotations
@@ -12,19 +12,19 @@ from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import ConfigError, Scheduled, Validated
-from fournines.model.resources import Absent, File, Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Command, Step
 from fournines.model.strategies import LOCAL
-from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
 from fournines.services.backup import options as backup_options
 from fournines.services.backup import service as backup
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.ceph.options import is_external
-from fournines.services.facts import Facts
-from fournines.services.offsite.onhost.offsite_points import RESTORING, folder_of
-from fournines.services.offsite.options import NAME, OffsiteOptions, bucket
+from fournines.services.offsite import status
+from fournines.services.offsite.onhost.offsite_points import RESTORING
+from fournines.services.offsite.options import NAME, WORKER, OffsiteOptions, bucket
+from fournines.services.offsite.settings import PACKAGES, PROGRAM, USER, files, shared
 from fournines.services.openstack import cinder_backends
 from fournines.services.openstack.common import cell_access
 from fournines.services.protocols import Monitored, Provisioned, Supervised
@@ -32,24 +32,10 @@ from fournines.services.render import periodic
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
-USER = "fournines-offsite"
-"""In Ceph."""
-PROGRAM = "/usr/local/sbin/fournines-offsite"
-"""Followed by a verb of `onhost/offsite.py`."""
 TIMEOUT_S = 14 * 86400
 """A first backup sends everything."""
 _UNIT = "fournines-offsite"
 _CONF = "/etc/fournines/offsite.json"
-_BUCKET_CA = "/etc/fournines/offsite-ca.crt"
-_RUNNING_S = 86400
-"""How much longer a backup that is still running may take."""
-
-
-class OffsiteFacts(Facts):
-    age: int | None = None
-    """Seconds since the newest complete recovery point, as this host last listed the store."""
-    running: bool = False
-    restoring: bool = False
 
 
 class Offsite(Scheduled, Validated, Provisioned, Supervised, Monitored):
@@ -57,7 +43,7 @@ class Offsite(Scheduled, Validated, Provisioned, Supervised, Monitored):
     by_default = False
     strategies = (LOCAL,)
     needs = (Needs("ceph-osd", "all-but-one", optional=True), Needs("galera", "local", soft=True))
-    packages = ("restic", "python3-boto3", *ceph.CLIENT_PACKAGES)
+    packages = PACKAGES
     options = OffsiteOptions
     settings: OffsiteOptions
     log_units = (f"{_UNIT}.service",)
@@ -73,28 +59,22 @@ class Offsite(Scheduled, Validated, Provisioned, Supervised, Monitored):
             yield ConfigError(where, "services.offsite copies from a Ceph cluster of the cloud's own; this has none")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        store = bucket(cloud)
-        assert store is not None  # noqa: S101
-        s3, authority = backup.bucket_settings(*store, _BUCKET_CA)
-        yield from ceph.client_files(cloud, host, vault, USER, "root")
-        yield File(path=_BUCKET_CA, content=authority) if authority else Absent(path=_BUCKET_CA)
-        yield File.private(_CONF, json.dumps(self._settings(cloud, host, vault, s3), indent=1) + "\n")
-        yield File(path=PROGRAM, content=f"#!/usr/bin/python3 -I\n{on_host('offsite.py')}", mode=0o755)
+        yield from files(cloud, host, vault)
+        yield File.private(_CONF, json.dumps(self._settings(cloud, host, vault), indent=1) + "\n")
         service = [("ExecStart", f"{PROGRAM} nightly"), ("TimeoutStartSec", str(TIMEOUT_S)), ("Nice", "19")]
         when = (f"OnCalendar={self.settings.hour:02}:00 UTC", "Persistent=true")
         idle = ("ConditionPathExists", f"!{RESTORING}")
         yield from periodic(_UNIT, "Off-site backup", *when, needs=idle, service=service)
 
-    def _settings(self, cloud: Cloud, host: Host, vault: Vault, s3: dict[str, str]) -> dict[str, Any]:
-        chosen, has = self.settings, cloud.services
+    def _settings(self, cloud: Cloud, host: Host, vault: Vault) -> dict[str, Any]:
+        has = cloud.services
         archive = backup.settings(cloud, vault, host.name, backup_options.recipients(cloud, vault), "")
         gateway = "radosgw" in has and cloud.url("radosgw").removesuffix(cloud.endpoints["radosgw"].path)
-        return chosen.model_dump(exclude={"s3"}) | {
-            "cloud": cloud.name,
-            "s3": s3 | {"prefix": s3["prefix"] + folder_of(cloud.name)},
-            "password": vault.password("offsite repository"),
+        return shared(cloud, vault) | {
+            **self.settings.model_dump(include={"projects", "hour", "verify_days"}),
             "archive": {"settings": archive, "command": backup.PROGRAM},
-            "ceph": {"user": ceph.login(cloud, vault, USER), "keyring": ceph.keyring_of(vault, USER)},
+            "databases": archive["databases"],
+            "workers": [each.name for each in has[WORKER].hosts] if WORKER in has else [],
             "pools": [pool.name for pool in _rbd_pools(cloud)],
             "backends": {name: each.pool for name, each in cinder_backends.in_own_ceph(cloud).items()},
             "cells": {cell: cell_access.client_options(cloud, cell) for cell in cloud.cells},
@@ -132,17 +112,8 @@ class Offsite(Scheduled, Validated, Provisioned, Supervised, Monitored):
         return Command(awaits="an off-site backup", argv=(PROGRAM, "facts"))
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        if not (members := [OffsiteFacts(each) for each in facts[self.name].values() if each]):
-            return
-        if any(each.restoring for each in members):
-            text = "an off-site restore is running or was interrupted; no backup runs until it ends"
-            yield StatusLine(text, trouble=True, code="OFFSITE-RESTORE-UNFINISHED")
-        age = min((each.age for each in members if each.age is not None), default=None)
-        running = any(each.running for each in members)
-        stale = not running if age is None else age > backup.STALE_S + _RUNNING_S * running
-        text = "no complete recovery point" if age is None else f"the recovery point is {age / 3600:.1f} h old"
-        code = "OFFSITE-STALE" if stale else "OFFSITE-AGE"
-        yield StatusLine(f"off-site: {text}{'; a backup is running' * running}", trouble=stale, code=code)
+        members = [status.OffsiteFacts(each) for each in facts[self.name].values() if each]
+        return status.lines(members) if members else ()
 
 
 def _rbd_pools(cloud: Cloud) -> tuple[ceph.Pool, ...]:

@@ -3,6 +3,7 @@
 import contextlib
 import importlib
 import json
+import re
 import secrets
 import time
 from collections import defaultdict
@@ -10,13 +11,24 @@ from collections.abc import Generator
 from typing import Any
 
 from fournines.commands import capture
-from fournines.services.offsite.onhost.offsite_repository import OffsiteError
+from fournines.services.offsite.onhost.offsite_restic import OffsiteError
 
 CONNECTIONS = 8
 _KEY = "fournines-offsite-"
 _READER = "fournines-offsite"
 _KEY_AGE_S = 15 * 86400
 """A key that is older than the job's time limit was left by a killed run."""
+
+
+def _signer() -> str:
+    """botocore collapses all of Unicode's spaces in a signed header, and RGW only those of ASCII."""
+    auth: Any = importlib.import_module("botocore.auth")
+
+    def header_value(_self: object, value: str) -> str:
+        return re.sub(r"[ \t]+", " ", value).strip(" ")
+
+    auth.AUTH_TYPE_MAPS["s3v4"]._header_value = header_value
+    return "s3v4"
 
 
 def client(login: "dict[str, str]") -> Any:
@@ -26,7 +38,7 @@ def client(login: "dict[str, str]") -> Any:
         region_name="default",
         **login,
         config=config.Config(
-            signature_version="s3v4",
+            signature_version=_signer(),
             s3={"addressing_style": "path"},
             proxies={},
             # Enough for a failover of the VIP or a gateway.
@@ -36,9 +48,11 @@ def client(login: "dict[str, str]") -> Any:
             response_checksum_validation="when_required",
         ),
     )
-    # Swift allows names that S3 does not.
-    validate = importlib.import_module("botocore.handlers").validate_bucket_name
-    made.meta.events.unregister("before-parameter-build.s3", validate)
+    # Swift allows names and metadata that S3 does not.
+    handlers = importlib.import_module("botocore.handlers")
+    made.meta.events.unregister("before-parameter-build.s3", handlers.validate_bucket_name)
+    for call in ("PutObject", "CreateMultipartUpload"):
+        made.meta.events.unregister(f"before-parameter-build.s3.{call}", handlers.validate_ascii_metadata)
     return made
 
 
@@ -49,17 +63,18 @@ def status_of(error: Exception) -> "tuple[int, str]":
 
 
 @contextlib.contextmanager
-def errors(subject: str) -> "Generator[None]":
+def errors() -> "Generator[None]":
     boto3, botocore = map(importlib.import_module, ("boto3.exceptions", "botocore.exceptions"))
     try:
         yield
     except (botocore.BotoCoreError, botocore.ClientError, boto3.Boto3Error) as error:
-        raise OffsiteError(f"{subject}: {error}") from error
+        raise OffsiteError(str(error)) from error
 
 
 class Gateway:
     def __init__(self, settings: "dict[str, Any]", ceph_login: "list[str]") -> None:
-        self._where, self._login = settings["gateway"], ceph_login
+        self._where = settings["gateway"]
+        self._login = ceph_login
 
     def admin(self, *words: str) -> Any:
         if (done := capture("radosgw-admin", *self._login, "--admin_socket=", *words)).returncode:
@@ -74,23 +89,33 @@ class Gateway:
             found[project].append(name)
         return found
 
-    def ensure_user(self, project: str, name: str, quota: "dict[str, int] | None") -> None:
-        """As RGW would at the project's first request."""
-        if f"{project}${project}" not in self.admin("metadata", "list", "user"):
-            # It insists on a key, which `owner` removes as an expired one. Until then, the user of a project that is
-            # disabled or deleted is not suspended (`radosgw_suspension.py`).
-            self.admin(
-                "user",
-                "create",
-                _uid(project),
-                f"--display-name={name}",
-                f"--access-key={_KEY}0-{project}",
-                "--gen-secret",
-            )
-            if quota:
-                limits = (f"--max-size={quota['max_size']}", f"--max-objects={quota['max_objects']}")
-                self.admin("quota", "set", _uid(project), "--quota-scope=user", *limits)
-                self.admin("quota", "enable", _uid(project), "--quota-scope=user")
+    def sizes(self) -> "dict[str, int]":
+        """By `project/bucket`. It may lack some."""
+        found = self.admin("bucket", "stats")
+        return {f"{it['tenant']}/{it['bucket']}": it["usage"].get("rgw.main", {}).get("size", 0) for it in found}
+
+    def projects(self) -> "set[str]":
+        """Those that have a user."""
+        return {each.partition("$")[0] for each in self.admin("metadata", "list", "user")}
+
+    def ensure_user(self, project: str, name: str) -> bool:
+        """As RGW would at the project's first request. False if it exists."""
+        if f"{project}${project}" in self.admin("metadata", "list", "user"):
+            return False
+        # It insists on a key, which `owner` removes as an expired one. Until then, the user of a project that is
+        # disabled or deleted is not suspended (`radosgw_suspension.py`).
+        key = f"--access-key={_KEY}0-{project}"
+        self.admin("user", "create", _uid(project), f"--display-name={name}", key, "--gen-secret")
+        return True
+
+    def set_quota(self, project: str, quota: "dict[str, int] | None") -> None:
+        if quota:
+            limits = (f"--max-size={quota['max_size']}", f"--max-objects={quota['max_objects']}")
+            self.admin("quota", "set", _uid(project), "--quota-scope=user", *limits)
+        self.admin("quota", "enable" if quota else "disable", _uid(project), "--quota-scope=user")
+
+    def remove_user(self, project: str) -> None:
+        self.admin("user", "rm", _uid(project), "--purge-data")
 
     def rename(self, project: str, bucket: str, name: str) -> None:
         self.admin("bucket", "link", _uid(project), f"--bucket={project}/{bucket}", f"--bucket-new-name={name}")

@@ -1,133 +1,200 @@
-"""The restic repository. Each piece is one file in a restic snapshot of its own."""
+"""The pieces in one restic repository.
+
+Each start of restic loads the repository's index. So a store has many small repositories, and small pieces share a
+restic snapshot, the bundle. A large piece is the only file of its snapshot.
+"""
 
 import contextlib
+import io
 import json
-import os
-import subprocess
-import sys
+import re
+import tarfile
 import tempfile
 import threading
-from collections.abc import Generator, Iterable, Sequence
-from typing import IO, Any
+from collections import defaultdict, deque
+from collections.abc import Callable, Collection, Generator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import IO, Any, TypeVar
 
-FORMAT = 1
-CACHE = "/var/cache/fournines/restic"
-_FORGET_AT_ONCE = 1000
+from fournines.services.offsite.onhost.offsite_restic import OffsiteError, Restic
+
+_BUNDLED = re.compile(r"\d+@(.+)@(\d+)")
+_AT_ONCE = 1000
+"""Snapshots on one command line."""
+K = TypeVar("K")
 
 
-class OffsiteError(Exception):
-    """A piece, disk or bucket failed. The others may still work."""
+def bundled_name(position: int, name: str, size: int) -> str:
+    """The position keeps a chain in order. The size exposes a file that `restic repair snapshots` has shortened."""
+    return f"{position:05}@{name}@{size}"
 
 
-def _last_lines(text: str) -> str:
-    """restic's errors, some of which are JSON."""
-    lines: list[str] = []
-    for line in text.strip().splitlines():
-        with contextlib.suppress(ValueError, AttributeError):
-            line = json.loads(line).get("message", line)
-        lines.append(line)
-    return "; ".join(lines[-3:])[-600:]
+@dataclass(frozen=True)
+class Piece:
+    snapshot: str
+    file: str
+    size: int
+    order: int
+    """Higher for a newer snapshot."""
+
+    @property
+    def bundled(self) -> bool:
+        return bool(_BUNDLED.fullmatch(self.file))
+
+
+def _name_of(file: str) -> str:
+    match = _BUNDLED.fullmatch(file)
+    return match[1] if match else file
 
 
 class Repository:
-    def __init__(self, settings: "dict[str, Any]") -> None:
-        s3, limit = settings["s3"], settings["upload_megabits"]
-        self._environment = os.environ | {
-            "RESTIC_REPOSITORY": f"s3:{s3['endpoint']}/{s3['bucket']}/{s3['prefix']}restic",
-            "RESTIC_PASSWORD": settings["password"],
-            "RESTIC_CACERT": s3["authority"],
-            "RESTIC_CACHE_DIR": CACHE,
-            "AWS_ACCESS_KEY_ID": s3["access_key"],
-            "AWS_SECRET_ACCESS_KEY": s3["secret_key"],
-            "AWS_DEFAULT_REGION": s3["region"],
-        }
-        self._argv = ["restic", "--option=s3.bucket-lookup=path"]
-        self._limit = [f"--limit-upload={max(1, limit * 122 // settings['streams'])}"] if limit else []
-        self._cloud, self._mutex = settings["cloud"], threading.Lock()
-        self.pieces: dict[str, str] = {}
-        """Name -> restic's ID, as of `load` and with the later additions."""
-        self._duplicates: list[str] = []
-        self.bytes_read = self.bytes_sent = 0
+    def __init__(self, settings: "dict[str, Any]", number: int = 0) -> None:
+        self.restic = Restic(settings, number)
+        self._cloud = settings["cloud"]
+        self._mutex = threading.Lock()
+        self.pieces: dict[str, Piece] = {}
+        """The newest intact copy of each, as of `load` and with the later additions."""
+        self._files: dict[str, list[str]] = {}
+        """By snapshot."""
+        self.bytes_read = 0
+        self.bytes_sent = 0
 
-    def run(self, *words: str) -> str:
-        done = subprocess.run([*self._argv, *words], env=self._environment, capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise OffsiteError(f"restic {words[0]}: {_last_lines(done.stderr)}")
-        return done.stdout
+    def load(self) -> "Repository":
+        snapshots = json.loads(self.restic.run("snapshots", "--no-lock", "--json"))
+        listing: list[Any] = (
+            json.loads(self.restic.run("find", "--no-lock", "--json", "*") or "[]") if snapshots else []
+        )
+        matches = {each["snapshot"]: each["matches"] for each in listing}
+        pieces: dict[str, Piece] = {}
+        files: dict[str, list[str]] = {}
+        for order, snapshot in enumerate(snapshots):
+            files[snapshot["id"]] = []
+            for each in matches.get(snapshot["id"], ()):
+                file = each["path"].removeprefix("/")
+                files[snapshot["id"]].append(file)
+                bundled = _BUNDLED.fullmatch(file)
+                written = int(bundled[2]) if bundled else snapshot["summary"]["total_bytes_processed"]
+                if each.get("size", 0) == written:
+                    pieces[_name_of(file)] = Piece(snapshot["id"], file, written, order)
+        self.pieces = pieces
+        self._files = files
+        return self
 
-    def interactive(self, *words: str) -> None:
-        sys.exit(subprocess.call([*self._argv, *words], env=self._environment))
-
-    def load(self) -> None:
-        """Omits what `restic repair snapshots` has rewritten, since those lack a part of their data."""
-        self.pieces, self._duplicates = {}, []
-        for each in json.loads(self.run("snapshots", "--no-lock", "--json")):
-            name = each["paths"][0].removeprefix("/")
-            if "original" in each or self.pieces.setdefault(name, each["id"]) != each["id"]:
-                self._duplicates.append(each["id"])
-
-    def add(self, name: str, command: "Sequence[str]") -> None:
-        """Stores the command's output. If the command fails or is killed, restic stores no snapshot."""
-        options = ("--json", "--quiet", "--force", f"--host={self._cloud}", f"--stdin-filename={name}", *self._limit)
-        summary = json.loads(self.run("backup", *options, "--stdin-from-command", "--", *command).splitlines()[-1])
+    def _back_up(self, files: "Sequence[str]", *words: str, folder: "str | None" = None) -> None:
+        output = self.restic.run(
+            "backup", "--json", "--quiet", "--force", f"--host={self._cloud}", *words, folder=folder
+        )
+        summary = json.loads(output.splitlines()[-1])
         with self._mutex:
-            self.pieces[name] = summary["snapshot_id"]
+            for file in files:
+                bundled = _BUNDLED.fullmatch(file)
+                size = int(bundled[2]) if bundled else summary["total_bytes_processed"]
+                self.pieces[_name_of(file)] = Piece(summary["snapshot_id"], file, size, len(self._files))
+            self._files[summary["snapshot_id"]] = [*files]
             self.bytes_read += summary["total_bytes_processed"]
             self.bytes_sent += summary["data_added_packed"]
 
+    def add(self, name: str, command: "Sequence[str]") -> None:
+        """Stores the command's output. If the command fails or is killed, restic stores no snapshot."""
+        self._back_up([name], f"--stdin-filename={name}", "--stdin-from-command", "--", *command)
+
+    def add_bundle(self, folder: str, files: "Sequence[str]") -> None:
+        self._back_up(files, ".", folder=folder)
+
     def add_json(self, name: str, value: object) -> None:
-        with tempfile.NamedTemporaryFile("w", dir="/run") as file:
+        with tempfile.NamedTemporaryFile("w", dir="/dev/shm") as file:
             json.dump(value, file)
             file.flush()
             self.add(name, ("cat", file.name))
 
-    @contextlib.contextmanager
-    def read(self, name: str) -> "Generator[IO[bytes]]":
-        """Raises OffsiteError at the end of the block if the piece is damaged, and then in place of other errors.
+    def size(self, names: "Collection[str]") -> int:
+        """Raises OffsiteError unless all are stored."""
+        return sum(self._piece(name).size for name in names)
 
-        It takes no lock, so that a read-only key suffices, and the lock of a lost site blocks nothing."""
+    def _piece(self, name: str) -> Piece:
         if name not in self.pieces:
             raise OffsiteError(f"{name} is missing")
-        argv = [*self._argv, "dump", "--no-lock", self.pieces[name], f"/{name}"]
-        with (
-            tempfile.TemporaryFile("w+") as errors,
-            subprocess.Popen(argv, env=self._environment, stdout=subprocess.PIPE, stderr=errors) as restic,
-        ):
-            assert restic.stdout is not None  # noqa: S101
-            try:
-                yield restic.stdout
-                while restic.stdout.read(1 << 20):
-                    pass
-            except BaseException:
-                if restic.stdout.read(1):
-                    restic.kill()
-                raise
-            finally:
-                if restic.wait() > 0:
-                    errors.seek(0)
-                    raise OffsiteError(f"{name} is damaged: {_last_lines(errors.read())}")
-            if restic.returncode:
-                raise OffsiteError(f"restic was killed while it read {name}")
+        return self.pieces[name]
+
+    @contextlib.contextmanager
+    def read(self, name: str) -> "Generator[IO[bytes]]":
+        """As `Restic.dump`."""
+        piece = self._piece(name)
+        with self.restic.dump(piece.snapshot, f"/{piece.file}", name) as data:
+            yield data
 
     def read_json(self, name: str) -> Any:
         with self.read(name) as piece:
             return json.load(piece)
 
-    def manifest(self, point: str) -> "dict[str, Any]":
-        if not self.pieces:
-            self.load()
-        if (found := self.read_json(manifest_name(point)))["format"] != FORMAT:
-            raise OffsiteError(f"{point} has format {found['format']}, and this version of nines reads {FORMAT}")
-        return found
+    def read_chains(
+        self, chains: "Mapping[K, Sequence[str]]", consume: "Callable[[K, str, IO[bytes]], None]"
+    ) -> "dict[K, str]":
+        """Passes on the pieces of each chain in order, with one start of restic for all that share a bundle.
 
-    def forget(self, names: "Iterable[str]") -> None:
-        """Deletes those pieces, and the data that only they had."""
-        ids = [*self._duplicates, *(self.pieces.pop(name) for name in names)]
-        for start in range(0, len(ids), _FORGET_AT_ONCE):
-            self.run("forget", "--quiet", *ids[start : start + _FORGET_AT_ONCE])
-        if ids:
-            self.run("prune", "--quiet", "--max-unused=10%", *self._limit)
+        Returns the error of each chain that ended early."""
+        left = {key: deque(names) for key, names in chains.items()}
+        errors: dict[K, str] = {}
+        damaged: set[str] = set()
 
+        def deliver(key: K, source: "contextlib.AbstractContextManager[IO[bytes]]") -> None:
+            name = left[key].popleft()
+            try:
+                with source as data:
+                    consume(key, name, data)
+            except OffsiteError as error:
+                errors[key] = str(error)
+                left[key].clear()
 
-def manifest_name(point: str) -> str:
-    return f"manifest.{point.removesuffix('.tar.age')}.json"
+        def waiting(snapshot: str) -> "list[K]":
+            heads = {key: self.pieces.get(names[0]) for key, names in left.items() if names}
+            return [key for key, piece in heads.items() if piece and piece.snapshot == snapshot]
+
+        while pending := [key for key, names in left.items() if names]:
+            if absent := [key for key in pending if left[key][0] not in self.pieces]:
+                deliver(absent[0], self.read(left[absent[0]][0]))
+                continue
+            first = min((self.pieces[left[key][0]] for key in pending), key=lambda piece: piece.order)
+            if not first.bundled or first.snapshot in damaged:
+                key = waiting(first.snapshot)[0]
+                deliver(key, self.read(left[key][0]))
+                continue
+            before = sum(map(len, left.values()))
+            with contextlib.suppress(OffsiteError, tarfile.TarError):
+                for file, data in self._members(first.snapshot):
+                    for key in waiting(first.snapshot):
+                        if self.pieces[left[key][0]].file == file:
+                            deliver(key, io.BytesIO(data))
+            if sum(map(len, left.values())) == before:
+                # Its other pieces may be intact, or a backup has rewritten it meanwhile.
+                damaged.add(first.snapshot)
+                self.load()
+        return errors
+
+    def _members(self, snapshot: str) -> "Generator[tuple[str, bytes]]":
+        with self.restic.dump(snapshot, "/", snapshot) as stream, tarfile.open(fileobj=stream, mode="r|") as tar:
+            for member in tar:
+                if file := tar.extractfile(member):
+                    yield member.name, file.read()
+
+    def retain(self, wanted: "Callable[[str], bool]") -> None:
+        """Deletes all other pieces, and the data that only they had."""
+        forgotten: list[str] = []
+        rewritten = defaultdict[str, list[str]](list)
+        for snapshot, files in self._files.items():
+            unwanted = [file for file in files if not wanted(_name_of(file))]
+            # Without files, its tree could not be read. That is for `restic check` to report.
+            if files and unwanted == files:
+                forgotten.append(snapshot)
+            elif unwanted:
+                rewritten[snapshot] = unwanted
+        for start in range(0, len(forgotten), _AT_ONCE):
+            self.restic.run("forget", "--quiet", *forgotten[start : start + _AT_ONCE])
+        for start in range(0, len(rewritten), _AT_ONCE):
+            snapshots = [*rewritten][start : start + _AT_ONCE]
+            with tempfile.NamedTemporaryFile("w") as patterns:
+                patterns.writelines(f"/{file}\n" for each in snapshots for file in rewritten[each])
+                patterns.flush()
+                self.restic.run("rewrite", "--quiet", "--forget", f"--exclude-file={patterns.name}", *snapshots)
+        if forgotten or rewritten:
+            self.restic.run("prune", "--quiet", "--max-unused=10%")

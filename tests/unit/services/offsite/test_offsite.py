@@ -13,10 +13,11 @@ from hypothesis import strategies as st
 
 from fournines.services import services_in
 from fournines.services.backup.onhost.backup_retention import DAY_S
-from fournines.services.offsite.onhost.offsite_images import stored_diffs, strip_snapshots
+from fournines.services.offsite.onhost.offsite_images import stored_diffs
 from fournines.services.offsite.onhost.offsite_points import marked, obsolete
-from fournines.services.offsite.onhost.offsite_repository import OffsiteError
-from fournines.services.offsite.onhost.offsite_rule import INCREMENTS, START, TAR_AGE_S, chain, current
+from fournines.services.offsite.onhost.offsite_restic import OffsiteError
+from fournines.services.offsite.onhost.offsite_rule import CYCLE_S, INCREMENTS, START, chain, current
+from fournines.services.offsite.onhost.offsite_staging import strip_snapshots
 from fournines.services.openstack.patches.onhost import nova_snapshots
 from fournines.state import Vault
 
@@ -61,7 +62,7 @@ def test_a_missing_piece_is_read_again():
         ({"a": [6, "e", 1], "b": [4, "other", 1]}, {"t": (10, 0)}, {"a"}),
         ({"a": [6, "e", 2], "b": [4, "e", 1]}, {"t": (10, 0)}, set()),
         ({"a": [6, "e", 1], "b": [4, "e", 1]}, {}, set()),
-        ({"a": [6, "e", 1], "b": [4, "e", 1]}, {"t": (10, -TAR_AGE_S)}, set()),
+        ({"a": [6, "e", 1], "b": [4, "e", 1]}, {"t": (10, -CYCLE_S)}, set()),
     ],
     ids=["unchanged", "overwritten", "mostly garbage", "missing", "old"],
 )
@@ -71,7 +72,7 @@ def test_objects_are_read_again_only_when_needed(listing, tars, stay):
 
 def test_pieces_are_grouped_by_image():
     names = ["rbd.a.b.1f.0-4.diff", "rbd.a.b.1f.4-7.diff", "s3.p.h.1.tar", "manifest.x.json"]
-    assert stored_diffs(names) == {"rbd.a.b.1f": {(0, 4), (4, 7)}}
+    assert stored_diffs(names) == {"rbd.a.b.1f.": {(0, 4), (4, 7)}}
 
 
 def test_a_diff_is_imported_without_its_snapshots():
@@ -88,7 +89,7 @@ def test_only_marked_archives_are_recovery_points():
 
 
 def test_the_newest_complete_point_outlives_incomplete_ones():
-    points = [{"name": str(day), "time": day * DAY_S, "complete": day < 3} for day in range(1, 7)]
+    points = [{"name": str(day), "time": day * DAY_S, "complete": day < 3, "held": False} for day in range(1, 7)]
     assert obsolete(points, 2, 100 * DAY_S) == ["1", "3", "4"]
 
 
@@ -125,13 +126,21 @@ def test_hosts_get_the_stores_folder_and_a_password_that_the_vault_keeps(tmp_pat
         ([{"age": None, "running": True}], ["OFFSITE-AGE"]),
         ([{"age": None}], ["OFFSITE-STALE"]),
         ([{"age": 0, "restoring": True}], ["OFFSITE-RESTORE-UNFINISHED", "OFFSITE-AGE"]),
+        ([{"age": 0, "complete": False}], ["OFFSITE-AGE", "OFFSITE-INCOMPLETE"]),
+        ([{"age": 0, "complete": False, "failed": 2}, {"age": 86400}], ["OFFSITE-AGE", "OFFSITE-INCOMPLETE"]),
+        ([{"age": 86400, "complete": False, "failed": 2}, {"age": 0}], ["OFFSITE-AGE"]),
+        ([{"age": 0, "complete": False, "failed": 0, "skipped": 1}], ["OFFSITE-AGE", "OFFSITE-UNREADABLE"]),
+        ([{"age": 0}, {"age": 1, "verified": {"failed": 1}}], ["OFFSITE-AGE", "OFFSITE-TEST-FAILED"]),
+        ([{"age": 0, "verified": {"failed": 0, "share": 1}}], ["OFFSITE-AGE", "OFFSITE-TESTED"]),
+        ([{"age": 0, "held": ["point"]}], ["OFFSITE-AGE", "OFFSITE-HELD"]),
         ([{}], []),
     ],
 )
 def test_status_gives_the_recovery_point(members, codes):
     cloud = edited(BACKUP, "services.offsite={}")
     lines = [*services_in(cloud)["offsite"].status_lines(cloud, {"offsite": dict(zip("abc", members, strict=False))})]
-    assert [(each.code, each.trouble) for each in lines] == [(code, code != "OFFSITE-AGE") for code in codes]
+    notes = ("OFFSITE-AGE", "OFFSITE-UNREADABLE", "OFFSITE-TESTED", "OFFSITE-HELD")
+    assert [(each.code, each.trouble) for each in lines] == [(code, code not in notes) for code in codes]
 
 
 @pytest.mark.parametrize(("module", "wrapper"), [("tpool", "Proxy"), ("utils", "tpool_wrap")], ids=["31", "33"])
