@@ -31,6 +31,7 @@ class Request:
     dry_run: bool = False
     yes: bool = False
     skip_damaged: bool = False
+    last_good: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,18 +43,30 @@ class Result:
     """Each with its copy's ID, or what was done to a bucket; empty before the restore."""
     lacking: Sequence[Problem]
     restored: bool = False
+    older: Sequence[Problem] = ()
+    dry_run: bool = False
+    held: bool = False
+    code: str = "OFFSITE-LEFT-OUT"
+
+    def require_whole(self) -> None:
+        if not self.dry_run:
+            jobs.require_all_restored(self.point, self.lacking, held=self.held, code=self.code)
 
     def as_json(self) -> dict[str, Any]:
         items = [{"kind": item.kind, "id": item.id, "name": item.name, "result": done} for item, done in self.items]
         found = {"cloud": self.cloud, "point": self.point, "project": self.project, "restored": self.restored}
-        return found | {"items": items, "lacking": [each.model_dump() for each in self.lacking]}
+        problems = {name: [each.model_dump() for each in getattr(self, name)] for name in ("lacking", "older")}
+        return found | {"items": items, **problems}
 
     def text(self) -> str:
         head = f"{'Restored' if self.restored else 'Intact, and to restore'} into the project {self.project}:"
         lines = [f"{item.label()}{done and f' -> {done}'}" for item, done in self.items] or ["nothing"]
-        return "\n".join(
-            ["\n  ".join((head, *lines)), *[jobs.listed("Not restored", self.lacking)] * bool(self.lacking)]
-        )
+        parts = ["\n  ".join((head, *lines))]
+        if self.older:
+            parts.append(jobs.listed("From older copies", self.older))
+        if self.lacking:
+            parts.append(jobs.listed("Not restored", self.lacking))
+        return "\n".join(parts)
 
 
 def run(request: Request) -> Result:
@@ -66,25 +79,44 @@ def run(request: Request) -> Result:
             watch(title) as observer,
             closing((site := Site(cloud, fleet, state.vault(), observer)).client()) as client,
         ):
-            job, admin = Job(site, backups.choose(site)), Api(cloud, client.sdk.session)
+            job = Job(site, backups.choose(site), request.last_good)
+            admin = Api(cloud, client.sdk.session)
             manifest = job.manifest(jobs.choose(job.points(), request.point).name)
             chosen, owner, failed = _select(request, manifest, admin)
             project = _destination(admin, request.into, owner)
+            impossible = _impossible(request, manifest, admin, owner)
             checked = job.on_items("check", manifest.name, chosen)
         damaged = [*failed, *manifest.problems(checked)]
         jobs.require_intact(manifest.name, () if request.skip_damaged else damaged)
         intact = [at for at in chosen if "error" not in checked[at]]
-        result = Result(cloud.name, manifest.name, project, [(manifest.items[at], "") for at in intact], damaged)
+        items = [manifest.items[at] for at in intact]
+        result = Result(cloud.name, manifest.name, project, [(each, "") for each in items], [*damaged, *impossible])
+        result = replace(result, older=manifest.aged(items), dry_run=request.dry_run)
         if request.dry_run or not intact:
             return result
         confirm(f"{result.text()}\nNothing that exists is changed.", yes=request.yes)
         with watch(title) as observer, closing((site := replace(site, observer=observer)).client()) as client:
-            copies = Copies(replace(job, site=site), manifest, Api(cloud, client.sdk.session), project)
-            done, problems = _copy(copies, intact)
-    result = replace(result, items=done, lacking=[*damaged, *problems], restored=True)
-    if problems:
-        raise NinesError(result.text(), "correct the cause, then run it again", code="OFFSITE-FAILED")
-    return result
+            job = replace(job, site=site)
+            scope = " ".join(sorted(request.volumes)) or owner
+            job.hold(manifest.name, scope)
+            done, problems = _copy(Copies(job, manifest, Api(cloud, client.sdk.session), project), intact)
+            held = bool(damaged or problems)
+            if not held:
+                job.unhold(manifest.name, scope)
+    result = replace(result, items=done, lacking=[*result.lacking, *problems], restored=True, held=held)
+    return replace(result, code="OFFSITE-FAILED") if problems else result
+
+
+def _impossible(request: Request, manifest: Manifest, admin: Api, owner: str) -> list[Problem]:
+    """What the project may have lost, and no restore of a project brings back. Buckets are judged after theirs."""
+    if not request.project:
+        return []
+    why = "a backup of Cinder returns only with the whole cloud"
+    found = [Problem.of(each, why) for each in manifest.items if each.kind == "volume backup"]
+    copied = {each.id for each in manifest.items if each.kind == "bucket"}
+    found += [each for each in manifest.skipped if each.id not in copied]
+    own = [each for each in found if each.project == owner]
+    return [each for each in own if request.into or api_read(lambda each=each: is_lost(admin, each))]
 
 
 def _select(request: Request, manifest: Manifest, admin: Api) -> tuple[list[int], str, list[Problem]]:
@@ -101,10 +133,13 @@ def _select(request: Request, manifest: Manifest, admin: Api) -> tuple[list[int]
     if missing := sorted({*request.volumes} - {items[at].id for at in chosen}):
         why = "".join(f": {each.why}" for each in (*manifest.failed, *manifest.skipped) if each.id == missing[0])
         message = f"{manifest.name} has no volume or guest {missing[0]}{why}"
-        raise NinesError(message, "give an ID, or another recovery point", code="OFFSITE-NOT-FOUND")
+        remedy = "give an ID, or another recovery point"
+        for each in (it for it in manifest.older if it.id == missing[0]):
+            remedy = f"--last-good restores its copy {manifest.aged([each])[0].why}"
+        raise NinesError(message, remedy, code="OFFSITE-NOT-FOUND")
     if len(owners := {items[at].project or "" for at in chosen}) > 1 and not request.into:
         raise NinesError("the volumes belong to several projects", "restore each on its own", code="OFFSITE-NOT-FOUND")
-    return chosen, min(owners), []
+    return chosen, min(owners), [each for each in manifest.failed if each.id in request.volumes]
 
 
 def _destination(admin: Api, into: str | None, owner: str) -> str:
@@ -117,7 +152,9 @@ def _destination(admin: Api, into: str | None, owner: str) -> str:
 
 def _copy(copies: Copies, chosen: Sequence[int]) -> tuple[list[tuple[Item, str]], list[Problem]]:
     """One that fails, such as at a quota, does not stop the others."""
-    manifest, done, problems = copies.manifest, list[tuple[Item, str]](), list[Problem]()
+    manifest = copies.manifest
+    done: list[tuple[Item, str]] = []
+    problems: list[Problem] = []
     buckets = [at for at in chosen if manifest.items[at].kind == "bucket"]
     for at in (each for each in chosen if each not in buckets):
         try:
@@ -125,5 +162,10 @@ def _copy(copies: Copies, chosen: Sequence[int]) -> tuple[list[tuple[Item, str]]
         except failures() as error:
             problems.append(Problem.of(manifest.items[at], one_line(error)))
     results = copies.job.on_items("import-buckets", manifest.name, buckets, into=copies.project) if buckets else {}
-    done += [(manifest.items[at], f"{each['objects']} objects") for at, each in results.items() if "error" not in each]
+    for at, each in results.items():
+        if "error" not in each:
+            kept = f"; kept {len(each['kept'])} that were overwritten" if each["kept"] else ""
+            done.append((manifest.items[at], f"{each['objects']} objects{kept}"))
+        if each.get("created"):
+            problems += [it for it in manifest.skipped if it.id == manifest.items[at].id]
     return done, problems + manifest.problems(results)

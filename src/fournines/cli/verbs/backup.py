@@ -26,6 +26,17 @@ def backup(
     offsite: Annotated[
         bool, typer.Option("--offsite", help="Also back up customers' data, to the store of services.offsite.")
     ] = False,
+    show: Annotated[
+        str | None,
+        typer.Option(
+            metavar="POINT", help="With --offsite: list what that recovery point, or `latest`, has and lacks."
+        ),
+    ] = None,
+    project: Annotated[str | None, typer.Option(metavar="NAME|ID", help="With --show: only this project.")] = None,
+    release: Annotated[
+        str | None,
+        typer.Option(metavar="POINT", help="With --offsite: let a recovery point expire that a restore holds."),
+    ] = None,
 ) -> None:
     """Back up the databases, the vault and the cloud file.
 
@@ -39,12 +50,25 @@ def backup(
 
     if listing and (verify or to):
         raise typer.BadParameter("not with --verify or --to", param_hint="--list")
+    if (show or release) and not offsite:
+        raise typer.BadParameter("only with --offsite", param_hint="--show" if show else "--release")
+    if sum(map(bool, (listing, show, release))) > 1:
+        raise typer.BadParameter("only one of them", param_hint="--list, --show, --release")
+    if project and not show:
+        raise typer.BadParameter("only with --show", param_hint="--project")
     if offsite:
         from fournines.cli import offsite_backups
 
         if verify or to:
             raise typer.BadParameter("not with --verify or --to", param_hint="--offsite")
-        offsite_backups.run(cloud, listing=listing, as_json=as_json)
+        if listing:
+            offsite_backups.list_points(cloud, as_json=as_json)
+        elif show:
+            offsite_backups.show(cloud, show, project, as_json=as_json)
+        elif release:
+            offsite_backups.release(cloud, release, as_json=as_json)
+        else:
+            offsite_backups.take(cloud, as_json=as_json)
         return
     if to and not (to.is_dir() and os.access(to, os.W_OK)):
         raise typer.BadParameter(f"{to} is not a writable folder", param_hint="--to")

@@ -67,6 +67,9 @@ def restore(
         bool,
         typer.Option("--accept-unverified", help="Use an archive or vault of unknown origin, which may be forged."),
     ] = False,
+    last_good: Annotated[
+        bool, typer.Option("--last-good", help="Take the last good copy of what the off-site recovery point lacks.")
+    ] = False,
 ) -> None:
     """Restore databases, vault, customers' data or Ceph's monitors.
 
@@ -82,8 +85,9 @@ def restore(
     whole, part = offsite or store is not None, bool(project or volume)
     if into and not part:
         raise typer.BadParameter("only with --project or --volume", param_hint="--into")
-    if skip_damaged and not (whole or part):
-        raise typer.BadParameter("only with --offsite, --project or --volume", param_hint="--skip-damaged")
+    if (skip_damaged or last_good) and not (whole or part):
+        hint = "--skip-damaged" if skip_damaged else "--last-good"
+        raise typer.BadParameter("only with --offsite, --project or --volume", param_hint=hint)
     if vault:
         if archive or discard or without or removed_cell or whole or part or ceph_monitors:
             raise typer.BadParameter("takes no archive, nor an archive's options", param_hint="--vault")
@@ -97,7 +101,9 @@ def restore(
     elif part and archive:
         if store or discard or without or removed_cell or (project and volume):
             raise typer.BadParameter("not with the options of other restores", param_hint="--project, --volume")
-        wanted = restoring_project.Request(archive, cloud, project, volume or (), into, dry_run, yes, skip_damaged)
+        wanted = restoring_project.Request(
+            archive, cloud, project, volume or (), into, dry_run, yes, skip_damaged, last_good
+        )
         result = restoring_project.run(wanted)
     elif archive is None or key is None:
         raise typer.BadParameter("it is required", param_hint="--key" if archive else "ARCHIVE")
@@ -105,5 +111,10 @@ def restore(
         request = restoring.Request(
             archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or (), accept_unverified
         )
-        result = restoring_site.run(request, store, skip_damaged=skip_damaged) if whole else restoring.run(request)
+        if whole:
+            result = restoring_site.run(request, store, skip_damaged=skip_damaged, last_good=last_good)
+        else:
+            result = restoring.run(request)
     typer.echo(json.dumps(result.as_json()) if as_json else result.text())
+    if isinstance(result, restoring_site.Result | restoring_project.Result):
+        result.require_whole()

@@ -14,7 +14,7 @@ from typing import Any
 from fournines.clients.tempest.api import Api, StatusError
 from fournines.clients.verify.client import TripError
 from fournines.ops.maintain.site import Site
-from fournines.ops.offsite.job import Item, Job, Manifest
+from fournines.ops.offsite.job import Item, Job, Manifest, Subject
 from fournines.ops.restore import sql
 from fournines.ops.restore.sql import literal
 from fournines.ops.restore.volumes import gigabytes
@@ -40,9 +40,14 @@ def _exists(admin: Api, service: str, path: str) -> bool:
     return True
 
 
-def is_lost(admin: Api, item: Item) -> bool:
+def is_lost(admin: Api, item: Subject) -> bool:
     """Buckets count as lost, since only their missing objects are restored. Raises one of `failures()`."""
-    paths = {"volume": ("cinder", "volumes"), "disk": ("nova", "servers"), "image": ("glance", "images")}
+    paths = {
+        "volume": ("cinder", "volumes"),
+        "volume backup": ("cinder", "backups"),
+        "disk": ("nova", "servers"),
+        "image": ("glance", "images"),
+    }
     if item.kind not in paths:
         return item.kind == "bucket"
     service, collection = paths[item.kind]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime as dt
+import hashlib
 import json
 import tempfile
 import time
@@ -10,14 +12,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
 from fournines.ops.maintain.site import Site
+from fournines.services.offsite.onhost.offsite_plan import key_of
 from fournines.services.offsite.options import NAME
-from fournines.services.offsite.service import PROGRAM, TIMEOUT_S
+from fournines.services.offsite.service import TIMEOUT_S
+from fournines.services.offsite.settings import PROGRAM
 
 Results = dict[int, dict[str, Any]]
 """By the position in a manifest's `items`."""
@@ -30,6 +34,7 @@ class Point:
     name: str
     time: int
     complete: bool
+    held: bool = False
 
     @property
     def when(self) -> str:
@@ -49,6 +54,7 @@ class Subject(BaseModel):
 
 class Problem(Subject):
     why: str
+    key: str = Field(default="", exclude=True)
 
     @staticmethod
     def of(subject: Subject, why: str) -> Problem:
@@ -64,14 +70,22 @@ class Snapshot(BaseModel):
 
 
 class Item(Subject):
-    """An RBD image or a bucket; see docs/recover/offsite.md."""
+    """An RBD image or a bucket; see docs/recover/offsite-format.md."""
 
     bytes: int
+    stored: int | None = None
+    objects: int | dict[str, str] = {}
+    time: int | None = None
+    """Of a copy that is older than its recovery point."""
     pool: str = ""
     image: str = ""
     created: int = 0
     snapshots: list[Snapshot] = []
     about: dict[str, Any] = {}
+
+    @property
+    def key(self) -> str:
+        return key_of({"kind": self.kind, "id": self.id, "about": self.about})
 
 
 class Manifest(BaseModel):
@@ -80,17 +94,40 @@ class Manifest(BaseModel):
     items: list[Item]
     failed: list[Problem]
     skipped: list[Problem]
+    older: list[Item] = []
+    time: int = 0
 
     def problems(self, results: Results) -> list[Problem]:
         errors = [Problem.of(self.items[at], each["error"]) for at, each in results.items() if "error" in each]
         refused = [(self.items[at], each["refused"]) for at, each in results.items() if each.get("refused")]
-        return errors + [Problem.of(item, f"objects were refused: {json.dumps(keys)[:300]}") for item, keys in refused]
+        return errors + [
+            Problem.of(item, f"{len(keys)} objects failed: {json.dumps(keys)[:300]}") for item, keys in refused
+        ]
+
+    def conflicts(self, results: Results) -> list[Problem]:
+        """What clients wrote to a lost bucket before it was restored. In a bucket that survived, that is normal."""
+        found: list[Problem] = []
+        for at, each in results.items():
+            if (each.get("created_at") or 0) > self.time:
+                if keys := each["kept"]:
+                    why = f"{len(keys)} objects exist with other content, and were kept: {json.dumps(keys)[:300]}"
+                    found.append(Problem.of(self.items[at], why))
+                if settings := each["kept_settings"]:
+                    why = f"it was created anew, without its {', '.join(settings)}"
+                    found.append(Problem.of(self.items[at], why))
+        return found
+
+    def aged(self, items: Iterable[Item]) -> list[Problem]:
+        """Those that are older copies."""
+        return [Problem.of(each, f"as of {Point('', each.time, False).when}") for each in items if each.time]
 
 
 @dataclass(frozen=True, slots=True)
 class Job:
     site: Site
     host: str
+    last_good: bool = False
+    """Manifests have the last good copy of what their point lacks."""
 
     def run(self, verb: str, *words: str, request: object = None) -> Any:
         """Raises HostError."""
@@ -119,11 +156,26 @@ class Job:
             raise HostError(self.host, message, remedy, code=error.code) from None
 
     def manifest(self, point: str) -> Manifest:
-        return Manifest.model_validate(self.run("manifest", point))
+        return Manifest.model_validate(self.run("manifest", point, *(["--last-good"] if self.last_good else [])))
+
+    def hold(self, point: str, scope: str) -> None:
+        """Keeps the point from expiring. `scope`: what is restored. A read-only key must not stop the restore."""
+        try:
+            self.run("hold", point, _digest(scope))
+        except HostError as error:
+            self.site.note(NAME, f"cannot keep {point} from expiring: {error.message.splitlines()[-1]}")
+
+    def unhold(self, point: str, scope: str) -> None:
+        with contextlib.suppress(HostError):
+            self.run("unhold", point, _digest(scope))
 
     def on_items(self, verb: str, point: str, items: Iterable[int] | None = None, **more: object) -> Results:
-        request = {"point": point, **more} | ({} if items is None else {"items": [*items]})
+        request = {"point": point, "last_good": self.last_good, **more} | ({} if items is None else {"items": [*items]})
         return {int(at): each for at, each in self.run(verb, request=request).items()}
+
+
+def _digest(scope: str) -> str:
+    return hashlib.sha256(scope.encode()).hexdigest()[:12]
 
 
 def require_configured(cloud: Cloud) -> None:
@@ -150,11 +202,19 @@ def project_id(projects: Mapping[str, str], wanted: str, where: str) -> str:
 
 
 def listed(title: str, problems: Sequence[Problem]) -> str:
-    more = [f"and {len(problems) - _SHOWN} more"] * (len(problems) > _SHOWN)
+    more = [f"and {len(problems) - _SHOWN} more"] if len(problems) > _SHOWN else []
     return "\n  ".join((f"{title}:", *(each.line() for each in problems[:_SHOWN]), *more))
 
 
 def require_intact(point: str, problems: Sequence[Problem]) -> None:
     if problems:
-        remedy = "nothing was overwritten. Use another recovery point, or --skip-damaged"
+        remedy = "nothing was overwritten. Use another recovery point, --last-good, or --skip-damaged"
         raise NinesError(listed(f"{point} has damaged or missing data", problems), remedy, code="OFFSITE-DAMAGED")
+
+
+def require_all_restored(point: str, lacking: Sequence[Problem], *, held: bool, code: str = "OFFSITE-LEFT-OUT") -> None:
+    if lacking:
+        remedy = f"restore the rest with nines restore {point} --project or --volume"
+        if held:
+            remedy += f". Until then, or nines backup --offsite --release {point}, it does not expire"
+        raise NinesError(f"the restore left out {len(lacking)} of its items, whole or in part", remedy, code=code)

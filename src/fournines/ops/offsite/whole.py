@@ -1,7 +1,7 @@
 """The restore of a whole cloud, around that of its databases.
 
     deploy Ceph -> mark -> import the RBD images, check the buckets' pieces -> restore the databases -> mark
-    -> (the caller converges the cloud) -> import the buckets -> unmark
+    -> deploy the gateway -> import the buckets -> (the caller converges the cloud, which starts the guests) -> unmark
 
 Images that exist are kept, so a killed run continues. The mark stops backups, and keeps a repeated run from loading the
 databases again once customers may have used them.
@@ -9,6 +9,7 @@ databases again once customers may have used them.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -25,10 +26,13 @@ from fournines.ops.restore.sql import rows
 from fournines.parallel import parallel
 from fournines.services.backup import options as backup_options
 from fournines.services.offsite.onhost.offsite_points import RESTORING
-from fournines.services.offsite.options import NAME
-from fournines.services.offsite.service import USER
+from fournines.services.offsite.options import NAME, WORKER
+from fournines.services.offsite.settings import USER
 from fournines.services.openstack import cinder_backends
 
+SCOPE = "cloud"
+_LACKING = f"{RESTORING}.lacking"
+"""What the images' import left out, for a repeated run."""
 _NODE_ID = "/var/lib/nova/compute_id"
 
 
@@ -40,10 +44,11 @@ class WholeRestore:
     archive: Archive
     situation: databases.Situation
     journal: Path
+    last_good: bool = False
 
     @property
     def job(self) -> Job:
-        return Job(self.site, members(self.site.cloud, NAME)[0])
+        return Job(self.site, members(self.site.cloud, NAME)[0], self.last_good)
 
     def databases_loaded(self) -> bool:
         """Whether an interrupted restore of this recovery point has come that far."""
@@ -52,10 +57,18 @@ class WholeRestore:
 
     def deploy(self) -> None:
         self._mark("")
-        databases.deploy_services(self.site, self.situation, self.journal, NAME, GALERA, backup_options.NAME)
+        databases.deploy_services(self.site, self.situation, self.journal, NAME, WORKER, GALERA, backup_options.NAME)
 
     def import_images(self, manifest: Manifest) -> list[Problem]:
-        return manifest.problems(self.job.on_items("import-images", manifest.name))
+        found = manifest.problems(self.job.on_items("import-images", manifest.name))
+        text = json.dumps([each.model_dump() for each in found])
+        self.site.run(self.job.host, Command(argv=("sh", "-c", 'cat > "$0" && sync "$0"', _LACKING), stdin=text))
+        return found
+
+    def images_left_out(self) -> list[Problem]:
+        """By an earlier run's `import_images`."""
+        text = self.site.run(self.job.host, Command.shell('cat "$0" 2>/dev/null || echo []', _LACKING))
+        return [Problem.model_validate(each) for each in json.loads(text)]
 
     def load_databases(self, manifest: Manifest, readers: Sequence[str] | None) -> databases.Restored:
         site, situation = self.site, replace(self.situation, database_up=True)
@@ -75,10 +88,18 @@ class WholeRestore:
         return [row[0] for cell in nova if cloud.having("compute") for row in rows(self.site, "uuid", source, cell)]
 
     def import_buckets(self, manifest: Manifest) -> list[Problem]:
-        return manifest.problems(self.job.on_items("import-buckets", manifest.name))
+        """Before any guest starts: an application that finds its bucket empty may write a new state to it."""
+        if not any(each.kind == "bucket" for each in manifest.items):
+            return []
+        if "radosgw" not in self.site.cloud.services:
+            return [Problem.of(each, "the cloud has no radosgw") for each in manifest.items if each.kind == "bucket"]
+        # Barbican has the keys of encrypted objects.
+        databases.deploy_services(self.site, self.situation, self.journal, "radosgw", "barbican", "memcached")
+        results = self.job.on_items("import-buckets", manifest.name, whole=True)
+        return [*manifest.problems(results), *manifest.conflicts(results)]
 
     def unmark(self) -> None:
-        self._on_controllers(Command(argv=("rm", "-f", RESTORING)))
+        self._on_controllers(Command(argv=("rm", "-f", RESTORING, _LACKING)))
 
     def _mark(self, text: str) -> None:
         self._on_controllers(Command.shell('mkdir -p "${0%/*}" && printf %s "$1" > "$0" && sync "$0"', RESTORING, text))
@@ -110,4 +131,4 @@ def with_original_times(ceph: rbd.Inventory, items: Sequence[Item], pools: Mappi
         return images and {name: dated(image, known.get((pool, name))) for name, image in images.items()}
 
     volumes = {backend: of(pools.get(backend, ""), images) for backend, images in ceph.volumes.items()}
-    return replace(ceph, volumes=volumes, disks=of("vms", ceph.disks))
+    return replace(ceph, volumes=volumes, disks=of("vms", ceph.disks), backups=of("backups", ceph.backups))
