@@ -21,7 +21,7 @@ from fournines.clients.populate import Guest, Volume
 from fournines.hosts.lab.machine import Machine
 from fournines.programs import on_host
 from fournines.services.ceph.cluster import CONF
-from fournines.services.offsite.service import PROGRAM
+from fournines.services.offsite.settings import PROGRAM
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 
@@ -78,6 +78,7 @@ def test_apply_starts_the_first_backup(site, populated):
     manifest = json.loads(site.on("c1", PROGRAM, "manifest", point["name"]))
     assert {each["kind"] for each in manifest["items"]} == {"volume", "disk", "image", "volume backup", "bucket"}
     assert (manifest["failed"], manifest["skipped"]) == ([], [])
+    wait_until(lambda: bool(status_lines(site.wait_healthy(), "OFFSITE-TESTED")), "the test restore", 600, 20)
     site.assert_audit_ok()
     assert site.json("plan")["empty"]
 
@@ -92,6 +93,8 @@ def test_a_project_gets_back_what_it_deleted(site, populated, admin):
         ).id
         bank.api.call("PUT", "radosgw", "/Lost Container")
         bank.api.call("PUT", "radosgw", "/Lost Container/object", data=data, content_type="image/png")
+        title = {"X-Object-Meta-Title": "café".encode()}
+        bank.sdk.object_store.post("/Lost Container/object", headers=title).raise_for_status()
         secret = admin.block_storage.get(f"/volumes/{volume}", microversion="3.64").json()["volume"][
             "encryption_key_id"
         ]
@@ -126,6 +129,37 @@ def test_a_project_gets_back_what_it_deleted(site, populated, admin):
         assert bank.api.download("barbican", f"/secrets/{secret}/payload") == passphrase
         assert bank.api.download("glance", f"/images/{done[image]}/file") == data
         assert bank.api.download("radosgw", "/Lost Container/object") == data
+        headers = bank.sdk.object_store.head("/Lost Container/object").headers
+        assert headers["X-Object-Meta-Title"].encode("latin-1").decode() == "café"
+
+
+def test_a_missing_image_makes_the_point_incomplete_and_its_last_copy_restores(site, populated):
+    with populated.changes(), populated.customer("bank") as bank:
+        volume = bank.volume(Volume("purged"))
+        storage = bank.sdk.block_storage
+        snapshot = storage.wait_for_status(storage.create_snapshot(volume_id=volume), "available", wait=300)
+        backup = storage.create_backup(volume_id=volume, snapshot_id=snapshot.id)
+        storage.wait_for_status(backup, "available", wait=600)
+        image = f"volumes/volume-{volume}"
+        before = checksum(site, image)
+        assert site.json("backup", "--offsite", timeout=1500)["failed"] == []
+        rbd(site, "rename", image, f"{image}-aside")
+        try:
+            refused = site.nines("backup", "--offsite", timeout=1500, exits=(1,))
+            assert error_codes(refused.stderr) == {"OFFSITE-INCOMPLETE"}
+            assert status_lines(site.json("status", exits=(1,)), "OFFSITE-INCOMPLETE")
+            print(site.nines("backup", "--offsite", "--show", "latest").stdout)
+            shown = {each["id"]: each for each in site.json("backup", "--offsite", "--show", "latest")["items"]}
+            assert [key for key, each in shown.items() if each["lacks"]] == [volume]
+            assert (shown[volume]["bytes"], shown[backup.id]["bytes"]) == (None, 1 << 30)
+            command = ("restore", "latest", "--volume", volume, "--yes")
+            assert "--last-good" in site.nines(*command, exits=(1,)).stderr
+            done = site.json(*command, "--last-good", timeout=900)
+        finally:
+            rbd(site, "rename", f"{image}-aside", image)
+        assert [each["id"] for each in done["older"]] == [volume]
+        assert checksum(site, f"volumes/volume-{done['items'][0]['result']}") == before
+    assert not [each for each in site.json("backup", "--offsite", "--list")["points"] if each["held"]]
 
 
 def test_a_damaged_piece_is_named_before_anything_changes(site, populated, store, admin):

@@ -67,10 +67,13 @@ class Sandbox:
         unpack = "dpkg-deb --fsys-tarfile $it | tar -xC / --keep-directory-symlink"
         self.run("sh", "-ec", f"for it in /srv/debs/*.deb; do {unpack}; done")
 
-    def attempt(self, *argv: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    def command(self, *argv: str) -> list[str]:
         enter = ("nsenter", f"--target={self.pid}", "--mount", "--pid", "--net", "--root", "--wd")
+        return ["env", "-i", *map("=".join, _ENVIRONMENT.items()), *enter, *argv]
+
+    def attempt(self, *argv: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [*enter, *argv], input=stdin, env=_ENVIRONMENT, capture_output=True, text=True, timeout=300, check=False
+            self.command(*argv), input=stdin, capture_output=True, text=True, timeout=300, check=False
         )
 
     def run(self, *argv: str, stdin: str = "") -> str:

@@ -5,12 +5,29 @@ import json
 import random
 import subprocess
 import sys
+import tarfile
+import time
+import urllib.request
 from pathlib import Path
 
-from fournines.services.offsite.onhost import offsite_buckets, offsite_gateway, offsite_images
+from fournines.services.offsite.onhost import (
+    offsite_bucket_restore,
+    offsite_buckets,
+    offsite_gateway,
+    offsite_images,
+    offsite_objects,
+    offsite_queue,
+    offsite_staging,
+    offsite_tasks,
+    offsite_verify,
+)
 from fournines.services.offsite.onhost.offsite_ceph import Ceph
 from fournines.services.offsite.onhost.offsite_points import Points
-from fournines.services.offsite.onhost.offsite_repository import OffsiteError, Repository
+from fournines.services.offsite.onhost.offsite_repository import Repository
+from fournines.services.offsite.onhost.offsite_restic import OffsiteError
+from fournines.services.offsite.onhost.offsite_restore import Restore
+from fournines.services.offsite.onhost.offsite_store import Store
+from fournines.services.offsite.onhost.offsite_tasks import Dispatcher
 from fournines.services.openstack.patches.onhost.nova_snapshots import PREFIX, purge
 
 SETTINGS = json.loads(Path("/etc/fournines/offsite.json").read_text())
@@ -43,15 +60,24 @@ def fix(ceph, name, kind="volume"):
 
 
 def copy(ceph, repository, item):
-    return offsite_images.copy(ceph, repository, offsite_images.stored_diffs(repository.pieces), item)
+    (result,) = offsite_images.copy_batch(ceph, repository, [item])
+    assert result is None or "error" not in result, result
+    return result
+
+
+def all_restored(ceph, repository, items):
+    places = {(POOL, f"restored-{number}"): item for number, item in enumerate(items)}
+    for error in offsite_staging.stage(ceph, repository, places, snapshots=True).values():
+        raise OffsiteError(error)
+    try:
+        return [contents(ceph, name) for _, name in places]
+    finally:
+        for place in places:
+            offsite_staging.discard(ceph, *place)
 
 
 def restored(ceph, repository, item):
-    staged = offsite_images.stage(ceph, repository, item, snapshots=True)
-    try:
-        return contents(ceph, staged)
-    finally:
-        offsite_images.discard(ceph, POOL, staged)
+    return all_restored(ceph, repository, [item])[0]
 
 
 def own_snapshots(ceph, name):
@@ -102,8 +128,8 @@ def random_histories(ceph, repository):
             if choice.random() < 0.8:
                 points.append((copy(ceph, repository, item), contents(ceph, name)))
                 assert len(own_snapshots(ceph, name)) == 1
-        for item, expected in points:
-            assert restored(ceph, repository, item) == expected, (seed, history, item["pieces"])
+        found = all_restored(ceph, repository, [item for item, _ in points])
+        assert found == [expected for _, expected in points], (seed, history)
 
 
 def increments(ceph, repository):
@@ -120,6 +146,13 @@ def increments(ceph, repository):
     assert MIB < repository.bytes_read < 3 * MIB
     assert MIB < repository.bytes_sent < 3 * MIB
     assert restored(ceph, repository, second) == contents(ceph, "large")
+    assert offsite_verify.images(ceph, repository, [second]) == [{}]
+    (wrong,) = offsite_verify.images(ceph, repository, [second | {"pieces": second["pieces"][1:]}])
+    assert wrong["error"].startswith("the copy differs"), wrong
+    repository.bytes_sent = 0
+    renewed = copy(ceph, repository, fix(ceph, "large") | {"renew": True})
+    assert len(renewed["pieces"]) == 1
+    assert restored(ceph, repository, renewed) == contents(ceph, "large")
 
 
 def deletions(ceph, repository):
@@ -165,14 +198,71 @@ def damage(ceph, repository):
             except OffsiteError as error:
                 message = str(error)
             assert f"{item['pieces'][0]} is damaged" in message, message
-            assert "damaged.restoring" not in ceph.names(POOL)
+            assert "restored-0" not in ceph.names(POOL)
         client.put_object(**pack, Body=data)
-    assert restored(ceph, repository, item) == contents(ceph, "damaged")
+        assert restored(ceph, repository, item) == contents(ceph, "damaged")
+
+        # A repair shortens a piece, whether it is in a bundle or not.
+        create(ceph, "streamed", 40 * MIB, random.Random(4).randbytes(40 * MIB))
+        before = packs()
+        streamed = copy(ceph, repository, fix(ceph, "streamed"))
+        for key in (pack["Key"], max(packs().keys() - before.keys(), key=packs().get)):
+            client.delete_object(Bucket=where["bucket"], Key=key)
+    repository.restic.run("repair", "index")
+    repository.restic.run("repair", "snapshots", "--forget")
+    assert not {*item["pieces"], *streamed["pieces"]} & repository.load().pieces.keys()
+    for name in ("damaged", "streamed"):
+        assert restored(ceph, repository, copy(ceph, repository, fix(ceph, name))) == contents(ceph, name)
+
+
+def tags_and_expiry(ceph, repository):
+    """`restic tag` and `restic copy` give a snapshot another ID, and set its `original`, as a repair does."""
+    for name in ("stays", "expires"):
+        create(ceph, name, MIB, name.encode())
+    stays, expires = offsite_images.copy_batch(ceph, repository, [fix(ceph, "stays"), fix(ceph, "expires")])
+    repository.restic.run("tag", "--add=audited")
+    assert restored(ceph, repository.load(), expires) == contents(ceph, "expires")
+    repository.retain(lambda name: name in stays["pieces"])
+    assert [*repository.load().pieces] == stays["pieces"]
+    assert restored(ceph, repository, stays) == contents(ceph, "stays")
+    repository.restic.run("check", "--read-data")
+
+
+def workers(ceph, _):
+    """A worker takes the batches that the job has no time for."""
+    Store(SETTINGS).create([1])
+    items = []
+    for number in range(8):
+        create(ceph, f"shared-{number}", MIB, bytes([number + 1]) * 9)
+        items.append(fix(ceph, f"shared-{number}"))
+    tasks = [{"do": "copy", "repository": number % 2, "items": [item]} for number, item in enumerate(items)]
+    worker = subprocess.Popen([sys.argv[0], "work"])
+    own = []
+    with offsite_queue.opened(ceph, "backup") as queue:
+
+        def slowly(task):
+            """Until the worker has done the others."""
+            own.append(task)
+            deadline = time.monotonic() + 200
+            while not all(queue._result(queue.current()["run"], number) for number in range(1, 8)):
+                assert time.monotonic() < deadline
+                time.sleep(1)
+            return offsite_tasks.perform(SETTINGS, ceph, task)
+
+        try:
+            results = queue.run("copies", [each | {"hosts": 2} for each in tasks], slowly, 1)
+            assert (len(own), queue.ready(["s1", "s2"])) == (1, 1)
+        finally:
+            worker.kill()
+        copies = [each["results"][0] | {"repository": number % 2} for number, each in enumerate(results)]
+        verified = Dispatcher(SETTINGS, ceph, queue).on_items("tests", "verify", copies)
+    assert [result for _, result in verified] == [{}] * 8
+    assert ceph.pools()[POOL]["free"] > 0
 
 
 def view(s3, bucket):
-    found = {"": offsite_buckets._settings(s3, bucket)}
-    for key in offsite_buckets._listing(s3, bucket):
+    found = {"": offsite_buckets.settings_of(s3, bucket)[0]}
+    for key in offsite_buckets.listing_of(s3, bucket):
         where = {"Bucket": bucket, "Key": key}
         got, grants = s3.get_object(**where), s3.get_object_acl(**where)["Grants"]
         found[key] = hashlib.sha256(got["Body"].read()).hexdigest(), got["ContentType"], got["Metadata"]
@@ -180,10 +270,126 @@ def view(s3, bucket):
     return found
 
 
+def copy_bucket(repository, login, project, name):
+    item = {"kind": "bucket", "id": f"{project}/{name}", "project": project, "name": name}
+    (result,) = offsite_buckets.copy_batch(repository, login, [item])
+    assert result is None or "pieces" in result, result
+    return result
+
+
+def restore_bucket(repository, login, item, project):
+    gateway = offsite_gateway.Gateway(SETTINGS, Ceph(SETTINGS).login)
+    wanted = repository.read_json(item["pieces"][0])["objects"]
+    return offsite_bucket_restore.restore(repository, gateway, offsite_gateway.client(login), item, project, wanted, {})
+
+
+def swift_client(gateway, project):
+    user = f"{project}${project}:swift"
+    created = gateway.admin("subuser", "create", f"--uid={project}${project}", "--subuser=swift", "--access=full")
+    login = {"X-Auth-User": user, "X-Auth-Key": created["swift_keys"][0]["secret_key"]}
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    found = opener.open(urllib.request.Request(f"{SETTINGS['gateway']['url']}/auth/1.0", headers=login)).headers
+
+    def call(method, path, data=None, **headers):
+        sent = {name.replace("_", "-"): value.encode() for name, value in headers.items()}
+        sent["X-Auth-Token"] = found["X-Auth-Token"]
+        return opener.open(urllib.request.Request(found["X-Storage-Url"] + path, data, sent, method=method))
+
+    return call
+
+
+def odd_objects(ceph, repository):
+    """What only Swift can store, what no listing shows, and a policy against uploads."""
+    gateway = offsite_gateway.Gateway(SETTINGS, ceph.login)
+    old = "c" * 32
+    new = "d" * 32
+    for project in (old, new):
+        gateway.ensure_user(project, project)
+    swift = swift_client(gateway, old)
+    titles = ["café", "漢字\u3000と\u00a0空白", "two  spaces", "à"]
+    segments = [random.Random(number).randbytes(2 * MIB) for number in range(3)]
+    with gateway.owner(old) as (login, _), gateway.owner(new) as (other, _):
+        s3 = offsite_gateway.client(login)
+        for container in ("odd", "segments"):
+            swift("PUT", f"/{container}")
+        for number, title in enumerate(titles):
+            swift("PUT", f"/odd/{number}", b"x", X_Object_Meta_Title=title, Content_Disposition=f"inline; a={title}")
+        swift("PUT", "/odd/multipart", segments[0], X_Object_Meta_Title="café")
+        for number in (0, 1):
+            swift("PUT", f"/segments/{number}", segments[number])
+        swift("PUT", "/odd/dynamic", b"", X_Object_Manifest="segments/")
+        swift(
+            "PUT",
+            "/odd/static?multipart-manifest=put",
+            json.dumps([{"path": "segments/0"}, {"path": "segments/1"}]).encode(),
+        )
+        s3.put_object(Bucket="odd", Key="closed", Body=b"x", ACL="public-read")
+        deny = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::odd/*"}
+        s3.put_bucket_policy(Bucket="odd", Policy=json.dumps({"Version": "2012-10-17", "Statement": [deny]}))
+        copy_bucket(repository, login, old, "odd")
+        s3.put_object_acl(Bucket="odd", Key="closed", ACL="private")
+        swift("PUT", "/segments/2", segments[2])
+        item = copy_bucket(repository, login, old, "odd")
+        done = restore_bucket(repository, other, item, new)
+        assert (done["objects"], done["refused"]) == (8, {}), done
+        copies = offsite_gateway.client(other)
+        assert "s3:PutObject" in copies.get_bucket_policy(Bucket="odd")["Policy"]
+        assert len(copies.get_object_acl(Bucket="odd", Key="closed")["Grants"]) == 1
+    swift = swift_client(gateway, new)
+    for name, title in (*enumerate(titles), ("multipart", "café")):
+        headers = swift("HEAD", f"/odd/{name}").headers
+        assert headers["X-Object-Meta-Title"].encode("latin-1").decode() == title
+        assert name == "multipart" or headers["Content-Disposition"].encode("latin-1").decode() == f"inline; a={title}"
+    assert swift("GET", "/odd/dynamic").read() == b"".join(segments)
+    assert swift("GET", "/odd/static").read() == b"".join(segments[:2])
+
+
+def locked_objects(ceph, repository):
+    """RGW answers 400 both for a customer's own key and for one that it cannot fetch."""
+    gateway = offsite_gateway.Gateway(SETTINGS, ceph.login)
+    project = "e" * 32
+    gateway.ensure_user(project, project)
+    with gateway.owner(project) as (login, _):
+        s3 = offsite_gateway.client(login)
+        s3.create_bucket(Bucket="locked")
+        s3.put_object(Bucket="locked", Key="own", Body=b"x", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+        s3.put_object(Bucket="locked", Key="kms", Body=b"x", ServerSideEncryption="aws:kms", SSEKMSKeyId="key")
+        # This one gets no token for Barbican. The client's retries wait for it.
+        url = SETTINGS["gateway"]["url"].replace(":7490", ":7491")
+        frontend = f"--rgw_frontends=beast endpoint={url.removeprefix('http://')}"
+        argv = ["radosgw", "-f", "--name=client.admin", frontend, "--rgw_crypt_s3_kms_backend=barbican"]
+        with subprocess.Popen(argv) as cut_off:
+            try:
+                found = copy_bucket(repository, login | {"endpoint_url": url}, project, "locked")["unreadable"]
+            finally:
+                cut_off.kill()
+    assert found == {"own": offsite_objects.LOCKED, "kms": f"{offsite_objects.NO_KEY}key"}, found
+
+
+def format_1(ceph, _):
+    """The store of tests/formats/25ea30bf."""
+    settings = SETTINGS | {"s3": SETTINGS["s3"] | {"prefix": "released/"}}
+    with Points(settings)._store._client() as client, tarfile.open("/srv/offsite.tar.xz") as tar:
+        for member in tar:
+            client.put_object(
+                Bucket=settings["s3"]["bucket"], Key=f"released/{member.name}", Body=tar.extractfile(member).read()
+            )
+    expected = json.loads(Path("/srv/offsite.json").read_text())
+    (point,) = Points(settings).all()
+    restore = Restore(settings, {"point": point["name"], "whole": True})
+    results = [*restore.import_images().values(), *restore.import_buckets().values()]
+    assert not [each for each in results if each.get("error") or each.get("refused")], results
+    found = {name: [*contents(ceph, name).items()] for name in expected["images"]}
+    with offsite_gateway.Gateway(settings, ceph.login).owner(expected["project"]) as (login, _):
+        objects = view(offsite_gateway.client(login), "released")
+    assert json.loads(json.dumps([found, objects])) == [expected["images"], expected["bucket"]], (found, objects)
+
+
 def buckets(ceph, repository):
     gateway, choice, (old, new) = offsite_gateway.Gateway(SETTINGS, ceph.login), random.Random(3), ("a" * 32, "b" * 32)
-    gateway.ensure_user(old, "old", None)
-    gateway.ensure_user(new, "new", {"max_size": 1 << 30, "max_objects": -1})
+    gateway.ensure_user(old, "old")
+    gateway.ensure_user(new, "new")
+    gateway.set_quota(new, {"max_size": 1 << 30, "max_objects": -1})
     with gateway.owner(old) as (login, _), gateway.owner(new) as (other, user):
         assert (user["user_quota"]["enabled"], user["user_quota"]["max_size"]) == (True, 1 << 30)
         s3, where = offsite_gateway.client(login), {"Bucket": "photos"}
@@ -206,8 +412,7 @@ def buckets(ceph, repository):
         assert sorted(gateway.buckets()[old]) == ["My Container", "photos"]
 
         def back_up(name):
-            indexes = sorted(each for each in repository.pieces if each.endswith(".json"))
-            return offsite_buckets.copy(repository, indexes, login, {"project": old, "name": name})
+            return copy_bucket(repository, login, old, name)
 
         first = back_up("photos")
         assert len(first["settings"]) == 6, first["settings"]
@@ -219,14 +424,19 @@ def buckets(ceph, repository):
         assert repository.bytes_read < 20_000
         assert back_up("missing") is None
         for item in (second, back_up("My Container")):
-            done = offsite_buckets.restore(repository, gateway, other, item, new)
-            assert done == {"created": True, "objects": item["objects"], "refused": {}}
+            done = restore_bucket(repository, other, item, new)
+            assert (done["created"], done["objects"], done["refused"]) == (True, item["objects"], {}), done
             expected = json.dumps(view(s3, item["name"]), sort_keys=True).replace(old, new).replace('"old"', '"new"')
             assert (got := json.dumps(view(offsite_gateway.client(other), item["name"]), sort_keys=True)) == expected, (
                 got,
                 expected,
             )
-        assert offsite_buckets.restore(repository, gateway, login, first, old)["objects"] == 1
+        done = restore_bucket(repository, login, first, old)
+        assert (done["objects"], done["kept"]) == (1, ["empty"]), done
+        assert second["not_copied"] == ["its objects' old versions are not copied"]
+        s3.create_bucket(Bucket=offsite_verify.SCRATCH)
+        assert offsite_verify.bucket(repository, s3, s3, second) == {}
+        assert gateway.sizes()[f"{old}/photos"] > 20 * MIB
         assert s3.get_object(**where, Key="empty")["Body"].read() == b"no longer"
     assert gateway.admin("user", "info", f"--uid={old}${old}")["keys"] == []
 
@@ -243,5 +453,4 @@ if __name__ == "__main__":
     # The copies run it again, for each piece.
     sys.argv[0] = "/usr/local/sbin/fournines-offsite"
     with Ceph(SETTINGS) as connection:
-        (store := Repository(SETTINGS)).load()
-        globals()[sys.argv[1]](connection, store)
+        globals()[sys.argv[1]](connection, Repository(SETTINGS).load())

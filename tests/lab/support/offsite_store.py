@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Generator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -9,8 +12,11 @@ from typing import Any
 import botocore.config
 import botocore.session
 import external_ceph
-from image_sandbox import Sandbox
+from image_sandbox import Sandbox, default_image, sandbox
 from running_lab import wait_until
+
+from fournines.programs import on_host
+from fournines.services.offsite.settings import PROGRAM
 
 PORT, BUCKET, ACCESS, SECRET = 7490, "elsewhere", "backup-key", "a secret/with+signs"
 _GATEWAY = f"""
@@ -20,6 +26,9 @@ osd_pool_default_pgp_num = 1
 [client]
 rgw_frontends = beast endpoint={{address}}:{PORT}
 rgw_thread_pool_size = 16
+rgw_crypt_require_ssl = false
+rgw_crypt_s3_kms_backend = testing
+rgw_crypt_s3_kms_encryption_keys = key={"A" * 43}=
 keyring = /etc/ceph/ceph.client.admin.keyring
 """
 
@@ -77,3 +86,35 @@ def start(box: Sandbox, folder: Path, address: str) -> OffsiteStore:
     )
     box.run(*request, f"http://{address}:{PORT}/{BUCKET}")
     return OffsiteStore(address)
+
+
+@contextmanager
+def with_program(folder: Path, image: Path | None = None) -> Generator[Sandbox]:
+    """A sandbox with its own network, in which that Ceph is both the site and the store of `fournines-offsite`."""
+    address = "10.75.99.1"
+    image = image or default_image()
+    with sandbox(folder / "sandbox", image, address) as box:
+        box.unpack(image, folder / "packages", "restic", "python3-boto3")
+        store = start(box, folder, address)
+        box.run("sh", "-ec", "ceph osd pool create backups 4; rbd pool init backups")
+        authority = "/etc/ssl/certs/ca-certificates.crt"
+        s3 = {"endpoint": store.endpoint, "bucket": BUCKET, "prefix": "offsite/test/", "region": "us-east-1"}
+        settings = {
+            "cloud": "test",
+            "host": "s1",
+            "s3": s3 | {"access_key": ACCESS, "secret_key": SECRET, "authority": authority},
+            "password": "password",
+            "ceph": {"user": "admin", "keyring": "/etc/ceph/ceph.client.admin.keyring"},
+            "pools": [external_ceph.POOLS["volumes"]],
+            "gateway": {"url": store.endpoint, "authority": authority},
+            "keep": 2,
+            "streams": 2,
+            "upload_megabits": None,
+            "workers": [],
+        }
+        box.write("/etc/fournines/offsite.json", json.dumps(settings))
+        box.write(PROGRAM, f"#!/usr/bin/python3 -I\n{on_host('offsite.py')}")
+        box.path(PROGRAM).chmod(0o755)
+        box.path("/var/lib/fournines").mkdir(exist_ok=True)
+        box.run(PROGRAM, "prepare")
+        yield box
