@@ -84,11 +84,16 @@ def test_an_api_reads_no_large_request(built_lab, member, service, path):
         assert connection.getresponse().status == 413
 
 
-def test_glance_buffers_no_large_request_in_chunks_and_still_takes_a_large_image(member):
+def test_glance_buffers_no_request_in_chunks_and_still_takes_a_large_image(built_lab, member):
+    """It takes only image data in chunks. The answer comes although the body never ends."""
+    headers = {"X-Auth-Token": member.auth_token, "Content-Type": "application/json", "Transfer-Encoding": "chunked"}
+    trust = ssl.create_default_context(cafile=built_lab.state.vault().ca_file)
+    port = built_lab.cloud.endpoints["glance"].vip_port
+    with closing(HTTPSConnection(built_lab.cloud.vip, port, context=trust, timeout=20)) as connection:
+        connection.request("POST", "/v2/images", b"10000\r\n" + b" " * 0x10000 + b"\r\n", headers)
+        assert connection.getresponse().status == 400
     chunks = [b" " * MIB] * 8 + [b" "]
     api = member.image
-    response = api.post("/images", data=iter(chunks), headers={"Content-Type": "application/json"}, raise_exc=False)
-    assert response.status_code == 413
     image = api.post("/images", json={"disk_format": "raw", "container_format": "bare"}).json()["id"]
     response = api.put(f"/images/{image}/file", data=iter(chunks), headers={"Content-Type": "application/octet-stream"})
     assert (response.status_code, api.get_image(image).size) == (204, 8 * MIB + 1)

@@ -81,6 +81,10 @@ def _day(seconds: int) -> str:
     return f"{dt.datetime.fromtimestamp(seconds, dt.UTC):%Y-%m-%d}"
 
 
+def _sized(title: str, size: str) -> str:
+    return f"{title:<68} {size:>11}" if len(title) <= 68 else f"{title}\n{size:>80}"
+
+
 def _lines(row: Row) -> list[str]:
     subject = row.subject
     kind = "guest" if subject.kind == "disk" else subject.kind
@@ -98,7 +102,7 @@ def _lines(row: Row) -> list[str]:
     if row.last_good:
         details.append(f"its last good copy is of {_day(row.last_good)}")
     wrapped = [textwrap.fill(each, 80, initial_indent="    ", subsequent_indent="      ") for each in details]
-    return [f"  {title:<66} {size:>11}", *wrapped]
+    return [_sized(f"  {title}", size), *wrapped]
 
 
 def text(manifest: Manifest, shown: Sequence[Row]) -> str:
@@ -108,6 +112,6 @@ def text(manifest: Manifest, shown: Sequence[Row]) -> str:
         own = [*group]
         name = f" {manifest.projects[project]!r}" if project in manifest.projects else ""
         title = f"project{name} {project}" if project else "no project"
-        lines += ["", f"{title:<68} {_size(sum(each.bytes or 0 for each in own)):>11}"]
+        lines += ["", _sized(title, _size(sum(each.bytes or 0 for each in own)))]
         lines += [line for each in own for line in _lines(each)]
     return "\n".join(lines)

@@ -44,7 +44,7 @@ def limit_bodies(application: Any, limit: int, streamed: str = "") -> "Callable[
         if "HTTP_TRANSFER_ENCODING" in environ:
             environ["wsgi.input"] = LimitedInput(environ["wsgi.input"], limit)
             if streamed:
-                # Glance reads a `chunked` body from uWSGI itself, past that limit.
+                # Glance would copy a `chunked` body from uWSGI to a file, past that limit, and only then refuse it.
                 environ["HTTP_TRANSFER_ENCODING"] = "identity"
         return application(environ, start)
 
