@@ -30,9 +30,9 @@ def test_stripping_keeps_the_code(name):
 
 @pytest.mark.parametrize("name", PYTHON)
 def test_a_program_fits_in_one_argument(name):
-    """Linux limits an argument to 128 KiB. The agent goes by standard input."""
+    """Linux limits an argument to 128 KiB. The agent goes by standard input, and off-site programs are files."""
     compile(programs.on_host(name), name, "exec")
-    assert name == "agent.py" or len(programs.on_host(name).encode()) < 100_000
+    assert name == "agent.py" or name.startswith("offsite") or len(programs.on_host(name).encode()) < 100_000
 
 
 def test_rewording_does_not_change_a_program():

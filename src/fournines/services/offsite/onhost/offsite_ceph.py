@@ -108,10 +108,13 @@ class Ceph:
 
     def import_diff(self, pool: str, name: str, header: bytes, rest: "IO[bytes]") -> None:
         # The pipe breaks only if rbd has failed.
-        with self._rbd("import-diff", pool, name, stdin=subprocess.PIPE) as rbd, contextlib.suppress(BrokenPipeError):
-            with rbd.stdin:
-                rbd.stdin.write(header)
-                shutil.copyfileobj(rest, rbd.stdin, 1 << 20)
+        with (
+            self._rbd("import-diff", pool, name, stdin=subprocess.PIPE) as rbd,
+            contextlib.suppress(BrokenPipeError),
+            rbd.stdin,
+        ):
+            rbd.stdin.write(header)
+            shutil.copyfileobj(rest, rbd.stdin, 1 << 20)
 
     @contextlib.contextmanager
     def _rbd(self, verb: str, pool: str, name: str, *words: str, **pipes: Any) -> "Generator[Any]":

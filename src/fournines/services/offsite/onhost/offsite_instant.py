@@ -71,7 +71,9 @@ def ask_hosts(ceph: Ceph, guests: "Mapping[Guest, Sequence[Item]]", name: str) -
             for host in waiting:
                 with contextlib.suppress(ValueError, KeyError, TypeError):
                     found = ceph.read_json(ioctx, answer_name(host))
-                    served = {guest: str(found["guests"][guest]) for guest in requests[host] if guest in found["guests"]}
+                    served = {
+                        guest: str(found["guests"][guest]) for guest in requests[host] if guest in found["guests"]
+                    }
                     if found["snapshot"] == name and len(served) > len(answers[host]):
                         answers[host] = served
                         heard = time.monotonic()
