@@ -1,6 +1,7 @@
 """Backups and restores over many nights, against a model of the site."""
 
 import json
+import sys
 import threading
 from collections import Counter
 
@@ -12,7 +13,7 @@ from model_rgw import Object, refusal
 
 from fournines.ops.offsite import contents
 from fournines.ops.offsite.job import Manifest
-from fournines.services.offsite.onhost import offsite_plan, offsite_queue, offsite_tasks
+from fournines.services.offsite.onhost import offsite_backup, offsite_plan, offsite_queue, offsite_tasks
 from fournines.services.offsite.onhost.offsite_ceph import Ceph
 from fournines.services.offsite.onhost.offsite_run import TESTS
 from fournines.services.offsite.onhost.offsite_store import Store
@@ -251,6 +252,17 @@ def test_the_samples_cover_everything_in_time_and_find_a_wrong_copy(site):
     assert [each for each in found if each] == [{keys[0]: f"the copy differs in the {BLOCK} bytes from 0"}]
     assert site.restore(site.points().all()[-1]["name"])[0].images["volumes"][f"volume-{keys[0]}"].data == NEW
     assert (len(volumes(site)), [*site.gateway.users]) == (8, [OWNER])
+
+
+def test_a_failed_test_restore_is_reported_until_the_next_one_has_ended(site, monkeypatch):
+    site.volume(OLD)
+    site.back_up()
+    site.damage("rbd.")
+    site.back_up()
+    monkeypatch.setattr(offsite_backup, "restore_sample", lambda *_: sys.exit("killed"))
+    with pytest.raises(SystemExit):
+        site.back_up()
+    assert site.points().last_report()["verified"]["failed"] == 1
 
 
 def test_full_reads_are_spread_over_the_month(monkeypatch, tmp_path):

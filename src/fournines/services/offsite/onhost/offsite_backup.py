@@ -103,8 +103,11 @@ def _back_up(run: Run) -> "dict[str, Any]":
     manifest = summary | {"format": FORMAT, "projects": run.projects, "items": items}
     manifest["older"] = last_good(manifest, _readable_manifests(store))
     store.repository().add_json(manifest_name(archive["name"]), manifest)
-    store.points.mark(archive["name"], not run.failed and not run.skipped)
     report: dict[str, Any] = {"failed": len(run.failed), "skipped": len(run.skipped)}
+    if run.settings["verify_days"]:
+        # A failed test restore stays a problem until the next one has ended.
+        report["verified"] = store.points.last_report().get("verified")
+    store.points.mark(archive["name"], not run.failed and not run.skipped)
     store.points.write_report(archive["name"], report)
     verified = restore_sample(run, items) if run.settings["verify_days"] else None
     if verified:
