@@ -285,6 +285,11 @@ def _discover_hosts(cloud: Cloud) -> Step:
         host=cloud.services["nova"].hosts[0].name,
         done=database.sql("the compute hosts to be mapped to the cell", mapped, str(len(hosts))),
         run=Command.shell(
-            until, "nines", mapped, str(len(hosts)), awaits="the compute hosts to register with Nova", timeout=120
+            until,
+            "nines",
+            mapped,
+            str(len(hosts)),
+            awaits="the compute hosts to register with Nova",
+            timeout=cloud.timers.member_start,
         ),
     )
