@@ -24,8 +24,8 @@ class Endpoint:
     """(type, path) of further catalog entries on the same port, for a daemon with several APIs."""
     check: str = f"GET {ALIVE}"
     """The load balancer's health check. It must not use the database, or a slow database would eject every server."""
-    check_every_s: float | None = None
-    """Check interval, for a check much costlier or cheaper than an API request. None: `timers.api_check_interval`."""
+    check_factor: float = 1
+    """Multiplies `timers.api_check_interval`, for a check much costlier or cheaper than an API request."""
     public: bool = True
     """Open to the cloud's clients; otherwise only to its own hosts."""
     published: int | None = None

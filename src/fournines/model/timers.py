@@ -59,7 +59,8 @@ class Timers(BaseModel):
     connect: Seconds
     """Seconds for one connection attempt before HAProxy redispatches to another server (`timeout connect`)."""
     api_check_interval: Seconds
-    """Seconds between the load balancer's health checks of an API server."""
+    """Seconds between the load balancer's health checks of an API server. A quarter of it for RADOS Gateway, and five
+    times it for the console proxy."""
     api_check_timeout: Seconds
     """Seconds before a health check of an API server times out. Under load APIs are slower than the database."""
     api_check_fall: Count

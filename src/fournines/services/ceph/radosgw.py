@@ -76,9 +76,9 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
             # The second type is the one that Sovereign Cloud Stack's standard 0123 requires.
             also=(("s3", ""), ("object-store-s3", "")),
             published=8080,
-            # This check does not touch Ceph, so it can be frequent: a dead gateway is ejected within two seconds.
+            # This check does not touch Ceph, so it can be frequent: by default a dead gateway is ejected within 2 s.
             check="GET /swift/healthcheck",
-            check_every_s=0.5,
+            check_factor=0.25,
             # Completing a large multipart upload sends no data for a long time.
             idle_s=300,
             # Object storage clients pool connections and retry.

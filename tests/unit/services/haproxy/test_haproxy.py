@@ -31,6 +31,11 @@ def test_two_saturated_apis_do_not_exhaust_the_global_limit(cloud: Cloud, vault:
     assert 2 * total + 100 < 20_000
 
 
+def test_every_health_check_follows_the_interval(cloud: Cloud, vault: Vault) -> None:
+    text = configuration(replace(cloud, timers=replace(cloud.timers, api_check_interval=20)), vault)
+    assert {*re.findall(r"default-server inter (\d+)ms", text)} == {"5000", "20000", "100000"}
+
+
 def test_slow_request_holds_no_api_thread(cloud: Cloud, vault: Vault) -> None:
     """Except for uploads and consoles, which are long-lived and authenticated first."""
     text = configuration(cloud, vault)

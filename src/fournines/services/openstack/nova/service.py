@@ -55,7 +55,7 @@ CONSOLE = Endpoint(
     "/vnc_auto.html",
     # A GET would be cut off after the first bytes, and log an error each time.
     check="HEAD /vnc_auto.html",
-    check_every_s=10,
+    check_factor=5,
     idle_s=3600,
     keep_alive=True,
 )
