@@ -74,7 +74,7 @@ def expiry(url: str) -> float:
     """The expiry (Unix time) of the certificate at this URL. Raises OSError, or ValueError if there is none."""
     if (at := urlsplit(url)).scheme != "https":
         raise ValueError(f"{url} has no TLS")
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     with (
