@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from bare_hosts import DISK, NETWORKS, BareHost, Rack
+from cloud_files import with_rare_checks
 
 from fournines.state import State
 
@@ -22,7 +23,8 @@ RACK = Rack(
 def install():
     """Start the hosts and return the cloud file. With --keep, the file retains the edits of earlier tests."""
     RACK.install()
-    text, file = Path(__file__).with_name("site.yaml").read_text(), RACK.state.folder / "site.yaml"
+    file = RACK.state.folder / "site.yaml"
+    text = with_rare_checks(Path(__file__).with_name("site.yaml").read_text())
     text = text.replace("key: SSH_KEY", f"key: {RACK.ssh_key}")
     if not file.exists():
         file.write_text(text.replace("file: BMC_PASSWORD_FILE", f"file: {RACK.bmc_password_file}"))

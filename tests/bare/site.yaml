@@ -1,5 +1,5 @@
 # The smallest real cloud that keeps its guests when any one host dies: three converged hosts with one disk each, and two
-# compute hosts. The tests fill in SSH_KEY and BMC_PASSWORD_FILE.
+# compute hosts. The tests fill in SSH_KEY and BMC_PASSWORD_FILE, and add rare health checks.
 name: site
 sla: 99.9
 provider: {kind: ssh, user: deploy, key: SSH_KEY}
@@ -50,10 +50,9 @@ hosts:
       password_file: BMC_PASSWORD_FILE
       verify: false
 
-timers:  # five hosts share the cores of one test machine
-  member_start: 900
-
 services:
+  nova: {api_processes: 1}
+  neutron: {rpc_state_report_workers: 0}
   nova-compute: {allow_emulation: true}  # a test machine seldom has KVM
   # On slow cores, a login at 12 rounds or with a cold cache takes over half of the token probe's deadline.
   keystone: {password_hash_rounds: 4, cache_seconds: 600}
