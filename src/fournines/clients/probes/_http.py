@@ -139,8 +139,8 @@ def describe(error: Exception) -> tuple[str, str]:
         case ProbeError():
             return error.kind, error.detail
         case TimeoutError():
-            # The cancelled task may have attached what it was waiting for.
-            return "deadline", str(error.__cause__ or "")
+            # The cancelled task may have attached what it was waiting for. Debian 12's Python sets no `__cause__`.
+            return "deadline", str(error.__context__ or "")
         case aiohttp.ClientConnectorCertificateError() | aiohttp.ClientConnectorSSLError():
             return "tls", str(error)
         case OSError(errno=int(number)):

@@ -106,7 +106,8 @@ def test_the_prober_is_open_loop_and_skips_no_request(keystone: FakeCloud, tmp_p
             assert sample.ok == (sample.error is None)
     acks = {sample.ack for sample in everything if sample.ack}
     assert acks <= keystone.tables.ids("write")
-    assert len(acks) == sum(sample.ok for sample in everything if sample.probe == "write")
+    answered = [sample for sample in everything if sample.ok or sample.detail == "responded after the deadline"]
+    assert len(acks) == sum(sample.probe == "write" for sample in answered)
 
 
 @pytest.mark.parametrize("after_s", [0.0, 1.2], ids=["at once", "late"])

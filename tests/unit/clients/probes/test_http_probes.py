@@ -234,3 +234,10 @@ def test_no_probe_fails_when_the_password_is_rotated(
                 await api_probe("read").once(session, 3)
 
     asyncio.run(run())
+
+
+def test_a_timeout_has_its_detail_without_a_cause() -> None:
+    """As `asyncio.timeout` raises it before Python 3.11.3."""
+    error = TimeoutError()
+    error.__context__ = asyncio.CancelledError("the guest is in BUILD")
+    assert describe(error) == ("deadline", "the guest is in BUILD")
