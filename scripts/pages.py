@@ -108,22 +108,24 @@ def comparable(text: str) -> str:
     return SIMULATED.sub("", text)
 
 
-def main() -> int:
-    words = [word for word in sys.argv[1:] if word != "--check"]
+def main(arguments: Sequence[str]) -> int:
+    check = "--check" in arguments
+    words = [word for word in arguments if word != "--check"]
     folder = Path(words[0]) if words else REPOSITORY / "docs/examples"
     stale = 0
     for page in sorted(folder.glob("*.md")):
-        before, after = page.read_text(encoding="utf-8"), regenerated(page)
-        if comparable(before) == comparable(after) and ("--check" in sys.argv or before == after):
+        before = page.read_text(encoding="utf-8")
+        after = regenerated(page)
+        if comparable(before) == comparable(after) and (check or before == after):
             continue
         stale += 1
-        if "--check" in sys.argv:
+        if check:
             print(f"{page} is out of date; run scripts/pages")
         else:
             page.write_text(after, encoding="utf-8")
             print(f"{page} written")
-    return int(stale > 0 and "--check" in sys.argv)
+    return int(stale > 0 and check)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

@@ -7,6 +7,9 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+# As `nines` does at its start, for the tests that run it in their own process.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+
 # Reproducible examples, and no failures that depend on CPU speed.
 settings.register_profile("fixed", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("fixed")

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import loopback_only
+import memoized
+import needs
 import pytest
 from cli_result import CliResult, Nines
 from fake_cloud import FakeCloud
@@ -21,6 +23,17 @@ def pytest_collection_finish():
     """Every full garbage collection would otherwise scan all modules and thousands of collected tests."""
     gc.freeze()
     gc.set_threshold(20_000)
+
+
+def pytest_runtest_setup(item):
+    needs.skip_unless_met(item)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _memoized():
+    with pytest.MonkeyPatch.context() as patch:
+        memoized.install(patch)
+        yield
 
 
 @pytest.fixture

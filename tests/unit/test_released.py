@@ -11,6 +11,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tarfile
 from pathlib import Path
 
 import pytest
@@ -92,13 +93,6 @@ def test_evidence_folder_1_gives_the_same_outages(nines, tmp_path):
 
 
 @with_release
-def test_the_released_surface_holds():
-    argv = [sys.executable, RELEASED / "surface.py", RELEASED / "8a3dc1c0/surface.txt"]
-    done = subprocess.run(argv, cwd=REPOSITORY, capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
-@with_release
 def test_the_released_cloud_files_load(nines):
     files = sorted((RELEASED / "8a3dc1c0/clouds").glob("*.yaml"))
     assert files
@@ -123,8 +117,9 @@ def json_fields(value, path):
             yield from json_fields(each, path)
 
 
-def test_the_surface_of_fc8bf788_holds(nines):
-    lines = [line.split() for line in (FC8BF788 / "surface.txt").read_text().splitlines()]
+def test_the_surfaces_of_the_releases_hold(nines):
+    files = [FC8BF788 / "surface.txt", *RELEASED.glob("*/surface.txt")]
+    lines = [line.split() for file in files for line in file.read_text().splitlines()]
     offered = set()
     for verb in {words[0] for kind, *words in lines if kind == "flag"}:
         text = nines(verb, "--help").out.split("Options:")[-1]
@@ -144,7 +139,9 @@ def test_the_cloud_files_of_fc8bf788_load():
 
 
 def test_the_drill_of_fc8bf788_gives_the_same_outage(nines, tmp_path):
-    subprocess.run(["tar", "-C", tmp_path, "-xf", FC8BF788 / "drill.tar.xz"], check=True)
+    with tarfile.open(FC8BF788 / "drill.tar.xz") as archive:
+        archive.extraction_filter = lambda member, _: member
+        archive.extractall(tmp_path)
     found = outages(nines, tmp_path / "drill", tmp_path)
     token = found["drills"][0][1]["token"]
     assert (found["requests"], token["lower_s"], token["upper_s"]) == (3231, 19.231, 22.575)

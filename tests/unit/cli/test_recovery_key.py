@@ -85,6 +85,7 @@ def test_only_real_hosts_have_backups_by_default():
 
 
 @pytest.mark.parametrize("verb", ["up", "apply"])
+@pytest.mark.needs("age")
 def test_real_hosts_are_not_changed_without_a_recovery_key(run, file, tmp_path, verb):
     key = tmp_path / "recovery.key"
     assert run(verb) == run(verb, "--accept", "BACKUP-NONE") == (1, ["RECOVERY-KEY-MISSING"])
@@ -106,6 +107,7 @@ def test_the_cloud_file_can_decline(run, file):
     assert run("up") == BUILT
 
 
+@pytest.mark.needs("age", "ssh-keygen")
 def test_an_existing_key_replaces_the_recovery_key_and_an_unsuitable_file_does_not(run, tmp_path):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "id"], check=True)
     for unsuitable in (tmp_path / "id", tmp_path, tmp_path / "no/folder", State("metal").folder / "key"):
@@ -128,6 +130,7 @@ def lost(run, tmp_path):
     return password
 
 
+@pytest.mark.needs("age")
 def test_a_new_machine_gets_the_vault_without_any_controller(run, hosts, file, lost, tmp_path):
     for host in load(str(file)).having("control"):
         hosts[host.name].up = False
@@ -158,6 +161,7 @@ def test_a_state_that_a_host_forged_is_not_installed(run, hosts, lost, tmp_path)
     assert State("metal").vault().password("admin") == lost
 
 
+@pytest.mark.needs("age")
 def test_a_store_that_was_not_read_is_never_listed_as_empty(nines, run, hosts, file):
     unreadable = (5, ["BACKUP-STORE-UNREADABLE"])
     for host in hosts.values():

@@ -114,6 +114,7 @@ def make_another_osd(disk: Path) -> str:
 
 
 @pytest.mark.parametrize("make", [make_file_system, make_partitions, make_anything, make_another_osd])
+@pytest.mark.needs("mke2fs")
 def test_foreign_data_is_refused_and_wiped_on_request(disk: Path, tmp_path: Path, make: Any) -> None:
     held = make(disk)
     machine = Machine(str(tmp_path))

@@ -73,11 +73,10 @@ def write_until(host: LocalHost, number: int) -> bool:
         os._exit(1)
 
 
+@pytest.mark.needs("root")
 def test_write_killed_anywhere_and_repeated(
     make_host: Callable[[str], LocalHost], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    if os.geteuid() != 0:
-        pytest.skip("owners can only be set by root")
     monkeypatch.setattr(programs, "execute", execute_doubles)
 
     def fresh(name: str) -> LocalHost:

@@ -17,8 +17,9 @@ FIXTURES = Path(__file__).parent / "fixtures"
 KINDS: dict[str, type[Resource]] = {
     kind.kind: kind for kind in vars(resources).values() if isinstance(kind, type) and issubclass(kind, Resource)
 }
+ROOT = pytest.mark.needs("root")
 CASES = [
-    pytest.param(path.stem, case, id=f"{path.stem}: {case['name']}")
+    pytest.param(path.stem, case, id=f"{path.stem}: {case['name']}", marks=ROOT if case.get("root") else ())
     for path in sorted(FIXTURES.glob("*.json"))
     for case in json.loads(path.read_text())
 ]
@@ -66,8 +67,6 @@ def test_every_kind_has_a_fixture() -> None:
 
 @pytest.mark.parametrize(("kind", "case"), CASES)
 def test_kind(inside: LocalHost, kind: str, case: dict[str, Any]) -> None:
-    if case.get("root") and os.geteuid() != 0:
-        pytest.skip("owners can only be set by root")
     host = inside
     alter(host, case.get("before", []))
     wanted = KINDS[kind](**case["resource"])

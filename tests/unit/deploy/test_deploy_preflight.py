@@ -376,7 +376,7 @@ with socket.create_server(("127.0.0.1", 0)) as server:
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs to run as pid 1 of a new namespace")
+@pytest.mark.needs("root")
 def test_a_socket_that_systemd_holds_belongs_to_its_service() -> None:
     """The remedy must never be to kill pid 1."""
     argv = ["unshare", "--pid", "--fork", "--mount-proc", sys.executable, "-c", SHARED_WITH_PID_1]

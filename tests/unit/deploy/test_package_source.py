@@ -93,6 +93,7 @@ def root(tmp_path, server):
     return root
 
 
+@pytest.mark.needs("apt-get", "dpkg-deb")
 def test_the_keys_apply_to_the_first_installation_and_are_undone(server, root, tmp_path, monkeypatch):
     put(tmp_path / "apt.conf", f'Dir "{root}/"; Dir::State::status "{root}/var/lib/dpkg/status";\n')
     installed = {}
@@ -135,6 +136,7 @@ def test_only_apt_on_real_hosts_knows_the_proxy(tmp_path):
     assert paths(edited(proxy, file=find_cloud("lab"))) == []
 
 
+@pytest.mark.needs("apt-get", "dpkg-deb")
 def test_a_lab_downloads_added_packages_from_the_mirror_through_the_proxy(server, root, tmp_path):
     (root / "etc/apt/sources.list.d/own.list").unlink()
     put(root / "etc/apt/apt.conf.d/99own", UNSIGNED)
@@ -143,7 +145,7 @@ def test_a_lab_downloads_added_packages_from_the_mirror_through_the_proxy(server
     assert server.fetched == [("proxy", "mirror")]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mmdebstrap needs root")
+@pytest.mark.needs("root", "mmdebstrap")
 def test_an_image_is_built_from_the_mirror_and_remembers_nothing(server, tmp_path):
     image, log, debs = tmp_path / "image", tmp_path / "log", tmp_path / "debs"
     debs.mkdir()

@@ -6,8 +6,10 @@ by the cloud files, the rates and the texts of findings.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -17,16 +19,15 @@ import pytest
 
 REPOSITORY = Path(__file__).parents[3]
 PAGES = REPOSITORY / "docs/examples"
+SCRIPT = REPOSITORY / "scripts/pages.py"
 
 
-def pages(*words: str | Path, hash_seed: int = 0) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, REPOSITORY / "scripts/pages.py", *words],
-        env={**os.environ, "PYTHONHASHSEED": str(hash_seed)},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+@pytest.fixture(scope="module")
+def pages():
+    """Runs the script in this process, where it computes each cloud once, and returns its exit status."""
+    with contextlib.chdir(REPOSITORY):
+        main = runpy.run_path(str(SCRIPT))["main"]
+        yield lambda *words: main([str(word) for word in words])
 
 
 @pytest.fixture
@@ -38,7 +39,8 @@ def folder(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("hash_seed", [1, 2])
 def test_every_page_is_fresh(hash_seed: int) -> None:
-    done = pages("--check", hash_seed=hash_seed)
+    environment = {**os.environ, "PYTHONHASHSEED": str(hash_seed)}
+    done = subprocess.run([sys.executable, SCRIPT, "--check"], env=environment, capture_output=True, text=True)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), "run scripts/pages"
 
 
@@ -59,41 +61,40 @@ def test_every_page_has_a_cloud_file_and_is_in_the_index() -> None:
         ("NO-SPARE", "SPARE"),
     ],
 )
-def test_a_stale_page_is_reported_and_regenerated(folder: Path, old: str, new: str) -> None:
+def test_a_stale_page_is_reported_and_regenerated(pages, capsys, folder: Path, old: str, new: str) -> None:
     page = folder / "lab.md"
     fresh = page.read_text()
     stale = re.sub(old, new, fresh)
     assert stale != fresh
     page.write_text(stale)
-    done = pages("--check", folder)
-    (line,) = done.stdout.splitlines()
-    assert (done.returncode, line.split()[0]) == (1, str(page))
+    assert pages("--check", folder) == 1
+    (line,) = capsys.readouterr().out.splitlines()
+    assert line.split()[0] == str(page)
     assert page.read_text() == stale
-    assert pages(folder).returncode == 0
-    assert pages("--check", folder).returncode == 0
+    assert pages(folder) == 0
+    assert pages("--check", folder) == 0
 
 
-def test_simulated_columns_may_differ(folder: Path) -> None:
+def test_simulated_columns_may_differ(pages, folder: Path) -> None:
     page = folder / "lab.md"
     simulated = re.compile(r"(?<= met\*\*)(?: \| [0-9.]+){2} \|")
     text, number = simulated.subn(" | 0.50 | 2 |", page.read_text())
     assert number > 5
     page.write_text(text)
-    assert pages("--check", folder).returncode == 0
+    assert pages("--check", folder) == 0
 
 
-def test_prose_outside_the_blocks_is_preserved(folder: Path) -> None:
+def test_prose_outside_the_blocks_is_preserved(pages, folder: Path) -> None:
     page = folder / "lab.md"
     page.write_text(page.read_text().replace("# lab\n", "Prose.\n\n# lab\n"))
-    assert pages("--check", folder).returncode == 0
+    assert pages("--check", folder) == 0
     page.write_text(page.read_text().replace("0 errors", "7 errors"))
-    assert pages(folder).returncode == 0
+    assert pages(folder) == 0
     assert "Prose.\n\n# lab\n" in page.read_text()
 
 
-def test_an_unknown_block_is_an_error(folder: Path) -> None:
+def test_an_unknown_block_is_an_error(pages, folder: Path) -> None:
     page = folder / "lab.md"
     page.write_text(page.read_text().replace("scripts/pages: document", "scripts/pages: documen"))
-    done = pages("--check", folder)
-    assert done.returncode == 1
-    assert "unknown block 'documen'" in done.stderr
+    with pytest.raises(SystemExit, match="unknown block 'documen'"):
+        pages("--check", folder)

@@ -1,4 +1,4 @@
-"""IPMI against OpenIPMI's simulator, with the real ipmitool and fence_ipmilan. scripts/test installs them."""
+"""IPMI against OpenIPMI's simulator, with the real ipmitool and fence_ipmilan."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ case "$1 $2" in
 esac
 """
 
+pytestmark = pytest.mark.needs("ipmitool", "ipmi_sim", "fence_ipmilan")
+
 
 def installed(name: str) -> str:
-    path = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
-    assert path, f"{name} is missing: apt-get install fence-agents ipmitool openipmi"
-    return path
+    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
 
 
 def script(path: Path, text: str) -> Path:

@@ -18,7 +18,7 @@ from fournines.report.page import page
 
 CHROMIUM = Path("/usr/bin/chromium")
 pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason="no chromium here: scripts/test installs it as root"),
+    pytest.mark.needs("chromium"),
     pytest.mark.timeout(600),
 ]
 PAPER = 688

@@ -38,6 +38,7 @@ def old_archives(job, *years, cloud=None):
     return paths
 
 
+@pytest.mark.needs("age")
 def test_the_archive_has_every_database_and_opens_with_the_key(job):
     before = job("age")
     assert (before.returncode, json.loads(before.stdout)["age"]) == (1, None)
@@ -60,6 +61,7 @@ def test_the_archive_has_every_database_and_opens_with_the_key(job):
     assert [job(f"age {place}").returncode for place in (job.out, "/mnt/new")] == [0, 1]
 
 
+@pytest.mark.needs("age")
 def test_retention_deletes_only_this_clouds_oldest(job):
     others = old_archives(job, 2001, cloud=f"{job.cloud.name}-2")
     oldest, newest = old_archives(job, 2001, 2002), old_archives(job, 2003)
@@ -78,6 +80,7 @@ def test_retention_keeps_whole_days_and_today_even_if_the_clock_was_set_back(tim
     assert all(day > old for day in kept_days - {now // DAY_S} for old in gone_days)
 
 
+@pytest.mark.needs("age")
 def test_only_the_first_controller_that_lives_takes_the_nightly_backup(job):
     old = old_archives(job, 2001, 2999)
     assert job("nightly", host="second", keep=9).returncode == job("nightly", host="third", keep=9).returncode == 0
@@ -85,6 +88,7 @@ def test_only_the_first_controller_that_lives_takes_the_nightly_backup(job):
     assert new.name.endswith("-second.tar.age")
 
 
+@pytest.mark.needs("age")
 def test_a_new_key_gets_an_archive_at_once(job):
     job.out.mkdir()
     (job.out / f"{job.cloud.name}-{time.strftime(STAMP, time.gmtime(time.time() - 10))}-c1.tar.age").touch()
@@ -103,6 +107,7 @@ def test_a_new_key_gets_an_archive_at_once(job):
         ({}, "restore"),
     ],
 )
+@pytest.mark.needs("age")
 def test_a_failed_run_leaves_no_archive_and_deletes_none(job, fault, cause):
     old = old_archives(job, 2001, 2002, 2003)
     if not fault:
@@ -126,6 +131,7 @@ def test_night_after_night_the_last_good_copies_stay_and_the_store_is_bounded(ni
         assert {each["name"] for each in stored} == {*last_good.values(), *range(day + 1)[-keep:]}
 
 
+@pytest.mark.needs("age")
 def test_a_controller_waits_for_a_running_backup_and_then_skips_its_own(job, tmp_path):
     os.mkfifo(gate := tmp_path / "gate")
     first = job.start("nightly", dump=f"cat {gate}", host="first")
@@ -137,6 +143,7 @@ def test_a_controller_waits_for_a_running_backup_and_then_skips_its_own(job, tmp
     assert [each.name for each in job.out.iterdir()] == [name]
 
 
+@pytest.mark.needs("age")
 def test_the_lease_of_a_dead_controller_expires(job):
     job.out.mkdir()
     (job.out / f"{job.cloud.name}.dead.{int(time.time()) - 301}.running").touch()
@@ -144,6 +151,7 @@ def test_the_lease_of_a_dead_controller_expires(job):
     assert [each.name for each in job.out.iterdir()] == [name]
 
 
+@pytest.mark.needs("age")
 def test_a_full_disk_gets_no_archive_and_loses_only_leftovers_and_expired_ones(job):
     assert json.loads(job.rendered()["backup.json"])["reserve"] > disk_reserve(job.cloud)
     old_archives(job, 2001)
@@ -155,7 +163,7 @@ def test_a_full_disk_gets_no_archive_and_loses_only_leftovers_and_expired_ones(j
     assert ({*job.out.iterdir()}, (job.home / "backup-scratch").exists()) == (kept, False)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="the scratch folder is given to another user")
+@pytest.mark.needs("root", "age")
 @pytest.mark.parametrize(
     ("size", "scratch_dump", "cause", "stays"),
     [
@@ -190,11 +198,13 @@ def test_the_summary_of_a_dump_ignores_only_the_order_of_rows():
     assert of("(1)", "(2)") == of("(2)", "(1)") != of("(1)", "(3)")
 
 
+@pytest.mark.needs("age")
 def test_controllers_start_one_after_another_and_the_writer_last(job):
     for index, start in enumerate(("23:20", "23:10", "23:00")):
         assert f"OnCalendar={start} UTC" in job.rendered(index)["fournines-backup.timer"]
 
 
+@pytest.mark.needs("age", "ssh-keygen")
 def test_an_ssh_key_is_a_recipient(job, tmp_path):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "a's $key", "-f", tmp_path / "id"], check=True)
     line = (tmp_path / "id.pub").read_text()
@@ -203,6 +213,7 @@ def test_an_ssh_key_is_a_recipient(job, tmp_path):
 
 
 @pytest.mark.parametrize("content", [None, "", "age1" + "q" * 58, "ssh-ed25519 AAAA"])
+@pytest.mark.needs("age")
 def test_a_private_or_mistyped_key_or_an_empty_file_is_refused(job, tmp_path, content):
     (tmp_path / "public").write_text(job.key.read_text() if content is None else content)
     with pytest.raises(NinesError) as caught:
@@ -212,6 +223,7 @@ def test_a_private_or_mistyped_key_or_an_empty_file_is_refused(job, tmp_path, co
 
 
 @pytest.mark.parametrize(("path", "prefix"), [("", ""), ("/", ""), ("/a/b", "a/b/"), ("/a/", "a/")])
+@pytest.mark.needs("age")
 def test_a_buckets_url_has_the_server_the_bucket_and_a_folder(tmp_path, path, prefix):
     (tmp_path / "secret").write_text("secret key\n")
     job = BackupJob(
@@ -234,6 +246,7 @@ def test_bad_options_are_refused(options, key):
         edited(f"services.backup={options}")
 
 
+@pytest.mark.needs("age")
 def test_status_reports_each_stale_controller_and_an_unfinished_restore(job):
     facts = {"a": {"age": 3600}, "b": {"age": 30 * 3600}, "c": {"age": None, "restoring": True}, "unreachable": {}}
     found = list(catalogue()["backup"].status_lines(job.cloud, {"backup": facts}))

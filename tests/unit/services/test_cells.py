@@ -169,6 +169,7 @@ def test_an_update_counts_no_room_in_another_cell(two):
     assert batch(list(rooms), rooms, 3) == ["g1"]
 
 
+@pytest.mark.needs("age")
 def test_a_backup_without_a_dead_cell_fails_and_keeps_the_last_archive_with_it(tmp_path):
     job = BackupJob(tmp_path)
     job.out.mkdir()

@@ -126,6 +126,7 @@ def test_a_certificate_of_a_year_is_announced_a_month_ahead(vault: Vault, tmp_pa
         assert [each.code for each in catalogue()["haproxy"].status_lines(named(path), {})] == codes
 
 
+@pytest.mark.needs("openssl")
 def test_a_renewed_file_that_was_never_applied_is_a_problem(vault: Vault, tmp_path: Path) -> None:
     old = pem_file(tmp_path, vault, NAME).rename(tmp_path / "old.pem")
     vault.forget_certificates(["own"])

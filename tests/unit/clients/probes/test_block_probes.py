@@ -207,6 +207,7 @@ def test_writes_that_never_complete_do_not_block_the_stop(keystone: FakeCloud, t
     assert last.upper_s is None
 
 
+@pytest.mark.needs("root")
 def test_a_clock_offset_is_subtracted(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     trial = ["unshare", "--time", "--monotonic", "9", "--fork", "true"]
     if subprocess.run(trial, capture_output=True, check=False).returncode:

@@ -38,6 +38,7 @@ def test_other_files_are_refused(tmp_path, content, named):
     assert caught.value.code == "IMAGE-FILE-UNUSABLE"
 
 
+@pytest.mark.needs("qemu-img")
 def test_qcow2_is_converted_whatever_its_name(raw, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     file, seen = tmp_path / "-nbd:a b", []
@@ -48,6 +49,7 @@ def test_qcow2_is_converted_whatever_its_name(raw, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("option", ["backing_fmt=raw,backing_file", "data_file"])
+@pytest.mark.needs("qemu-img")
 def test_an_image_that_would_publish_another_file_is_refused(raw, tmp_path, option):
     qemu_img("create", "-f", "qcow2", "-o", f"{option}={raw}", tmp_path / "a.qcow2", "1M")
     with pytest.raises(NinesError, match=str(raw)) as caught:

@@ -13,7 +13,7 @@ from fournines.design.document.to_html import to_html
 
 CHROMIUM = Path("/usr/bin/chromium")
 pytestmark = [
-    pytest.mark.skipif(not CHROMIUM.exists(), reason="no chromium here: scripts/test installs it as root"),
+    pytest.mark.needs("chromium"),
     pytest.mark.timeout(600),
 ]
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise, permutations
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 
 import large_cloud
 import pytest
@@ -93,12 +94,10 @@ def test_too_many_voters_fail_without_building_a_bdd(tmp_path: Path, monkeypatch
 
 
 def test_a_bdd_that_exceeds_the_node_limit_is_reported(large: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Bdd.of
-
     def bounded(tree: FaultTree, *, hint: Sequence[str]) -> Bdd:
-        return original(tree, most=500, hint=hint)
+        return Bdd.of(tree, most=500, hint=hint)
 
-    monkeypatch.setattr(Bdd, "of", staticmethod(bounded))
+    monkeypatch.setattr("fournines.design.predict.structure.Bdd", SimpleNamespace(of=bounded))
     with pytest.raises(NinesError, match=" 3 hosts") as caught:
         [found.availability for found in predict(large)]
     assert caught.value.code == "PREDICT-QUORUM-TOO-LARGE"

@@ -71,6 +71,7 @@ def fault_with(name: str, changes: Change) -> Fault:
     return fault
 
 
+@pytest.mark.needs("root")
 def test_the_overlay_never_modifies_the_original_file(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "my.cnf"
     own.write_text("[mysqld]\n")
@@ -95,6 +96,7 @@ def test_the_overlay_never_modifies_the_original_file(tmp_path: Path, host: Name
     assert "restart" not in host.calls.read_text(), "nothing was left to undo"
 
 
+@pytest.mark.needs("root")
 def test_the_heal_cleans_up_even_if_the_restart_fails(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "my.cnf"
     own.write_text("[mysqld]\n")
@@ -112,6 +114,7 @@ def test_the_heal_cleans_up_even_if_the_restart_fails(tmp_path: Path, host: Name
 
 
 @pytest.mark.parametrize("by", ["heal", "timer"])
+@pytest.mark.needs("root")
 def test_the_heal_starts_dependent_units(tmp_path: Path, host: Namespace, by: str) -> None:
     own = tmp_path / "corosync.conf"
     own.write_text("totem {}\n")
@@ -133,6 +136,7 @@ def test_the_heal_starts_dependent_units(tmp_path: Path, host: Namespace, by: st
     assert " start " not in host.calls.read_text(), "once"
 
 
+@pytest.mark.needs("root")
 def test_the_heal_timer_alone_undoes_the_fault(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "api.pem"
     own.write_text("good")
@@ -147,6 +151,7 @@ def test_the_heal_timer_alone_undoes_the_fault(tmp_path: Path, host: Namespace) 
     assert "systemctl reload haproxy.service" in host.calls.read_text().splitlines()
 
 
+@pytest.mark.needs("root")
 def test_a_failed_reload_does_not_fall_back_to_a_restart(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "api.pem"
     own.write_text("good")
@@ -160,6 +165,7 @@ def test_a_failed_reload_does_not_fall_back_to_a_restart(tmp_path: Path, host: N
     assert "restart" not in host.calls.read_text()
 
 
+@pytest.mark.needs("root")
 def test_a_daemon_that_rereads_its_files_is_not_reloaded(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "member.pem"
     own.write_text("good")
@@ -172,6 +178,7 @@ def test_a_daemon_that_rereads_its_files_is_not_reloaded(tmp_path: Path, host: N
     assert not any(word in calls for word in ("restart", " reload ", " start ", "stop etcd"))
 
 
+@pytest.mark.needs("root")
 def test_injection_fails_when_the_daemon_is_not_running(tmp_path: Path, host: Namespace) -> None:
     host.state.write_text(f"ActiveState=inactive\nSubState=dead\n{_REST}")
     change = Change(("mariadb.service",), {}, "restart")

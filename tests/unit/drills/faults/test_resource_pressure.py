@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import subprocess
 import sys
 import time
@@ -100,6 +98,7 @@ def test_memory_pressure_allocation_size() -> None:
     assert wanted(text.replace("40000", " 1999")) < 0
 
 
+@pytest.mark.needs("root")
 def test_take_disk_fills_reserved_space_and_frees_it_on_exit() -> None:
     program = Path(__file__).parents[4] / "src/fournines/drills/faults/onhost/fill_disk.py"
     tried = (
@@ -131,7 +130,7 @@ for _ in sys.stdin:
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("strace"), reason="needs strace, and root to attach it")
+@pytest.mark.needs("root", "strace")
 @pytest.mark.parametrize("name", ["disk-error", "disk-slow"])
 def test_strace_affects_only_one_disk_and_only_while_it_runs(tmp_path: Path, name: str) -> None:
     fault, paths = named(name), [str(tmp_path / "struck"), str(tmp_path / "other")]

@@ -16,8 +16,6 @@ from fournines.hosts.lab import packages
 from fournines.hosts.lab.machine import Definition, Machine
 from fournines.state import State
 
-needs_apt = pytest.mark.skipif(not shutil.which("apt-get"), reason="needs apt")
-
 
 def control(name, more="", version="1"):
     return f"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: t <t@t>\n{more}Description: t\n"
@@ -52,7 +50,7 @@ def root(tmp_path):
     return tmp_path / "root"
 
 
-@needs_apt
+@pytest.mark.needs("apt-get")
 def test_the_repository_has_what_the_image_lacks_and_is_reused(root, tmp_path):
     cache = tmp_path / "a cache"
     write(cache / "apt/var/cache/apt/archives/of-a-killed-run.deb", "")
@@ -68,7 +66,7 @@ def test_the_repository_has_what_the_image_lacks_and_is_reused(root, tmp_path):
     assert packages.repository(root, ["app"], cache, silent) == archive
 
 
-@needs_apt
+@pytest.mark.needs("apt-get")
 @pytest.mark.parametrize(
     ("name", "removed", "named"), [("unknown", "extra.deb", "unknown"), ("app", "lib.deb", "lib.deb")]
 )

@@ -76,6 +76,7 @@ def test_an_invalid_unit_name_cannot_be_masked(image: Path, tmp_path: Path, unit
     assert caught.value.code == "IMAGE-BAD-NAME"
 
 
+@pytest.mark.needs("ssh-keygen")
 def test_host_identities_are_stable_and_unique(tmp_path: Path) -> None:
     addresses = {"c1": "10.0.0.11", "c2": "10.0.0.12"}
     previous = os.umask(0o077)

@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 from edited_cloud import edited, refused
-from real_prometheus import needs_prometheus
 
 from fournines import codes
 from fournines.bundled import EXAMPLES
@@ -76,7 +75,7 @@ def fires(code, summary, severity="ticket", remedy=None, **labels):
     return {"exp_labels": {"cloud": "lab", "code": code, "severity": severity, **labels}, "exp_annotations": texts}
 
 
-@needs_prometheus
+@pytest.mark.needs("prometheus", "promtool")
 def test_the_rules_under_promtool(tmp_path):
     one = "1x12"
     alive = {f'fournines_status_timestamp_seconds{{instance="c{n}"}}': "0+60x12" for n in (1, 2, 3)}

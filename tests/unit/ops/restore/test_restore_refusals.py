@@ -42,6 +42,7 @@ def restore(nines, job, *more, archive=None, key=None):
     return result.code, result.codes
 
 
+@pytest.mark.needs("age")
 def test_a_machine_with_only_the_archive_and_its_key_gets_the_vault_and_the_files(nines, job):
     shutil.rmtree(job.named.parent)
     assert restore(nines, job) == (1, ["RESTORE-CLOUD-UNNAMED"])
@@ -51,6 +52,7 @@ def test_a_machine_with_only_the_archive_and_its_key_gets_the_vault_and_the_file
     assert job.named.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.needs("age")
 def test_a_newer_vault_and_existing_files_stay(nines, job, tmp_path):
     shutil.copytree(job.folder / "vault", State("lab").vault_folder)
     added = State("lab").vault().password("added later")
@@ -59,6 +61,7 @@ def test_a_newer_vault_and_existing_files_stay(nines, job, tmp_path):
     assert (State("lab").vault().password("added later"), job.named.read_text()) == (added, other)
 
 
+@pytest.mark.needs("age")
 def test_every_truncation_and_alteration_is_refused(job, tmp_path):
     data, choice, keys = job.archive.read_bytes(), random.Random(1), age.read_identities(job.key)
     places = [0, 30, 100, 170, 190, len(data) - 1, *(choice.randrange(len(data)) for _ in range(20))]
@@ -73,6 +76,7 @@ def test_every_truncation_and_alteration_is_refused(job, tmp_path):
         assert caught.value.code in ("BACKUP-DAMAGED", "BACKUP-KEY-WRONG")
 
 
+@pytest.mark.needs("age")
 def test_a_bad_archive_or_key_is_refused_and_leaves_no_state(nines, job, tmp_path):
     new_key(tmp_path / "other")
     (tmp_path / "half").write_bytes(job.archive.read_bytes()[:100_000])
@@ -92,6 +96,7 @@ def test_a_bad_archive_or_key_is_refused_and_leaves_no_state(nines, job, tmp_pat
     assert list((tmp_path / "state").iterdir()) == []
 
 
+@pytest.mark.needs("age")
 def test_an_archive_of_another_cloud_is_refused_even_under_the_same_name(nines, job):
     assert restore(nines, job, "--cloud", "small") == (1, ["RESTORE-FOREIGN"])
     vault = State("lab").vault()
@@ -100,6 +105,7 @@ def test_an_archive_of_another_cloud_is_refused_even_under_the_same_name(nines, 
     assert not State("lab").cloud_file.exists()
 
 
+@pytest.mark.needs("age")
 def test_an_archive_without_the_state_needs_the_vault(nines, job):
     (job.home / "state.tar.age").unlink()
     job.archive.unlink()
@@ -112,6 +118,7 @@ def test_an_archive_without_the_state_needs_the_vault(nines, job):
     assert restore(nines, job, "--cloud", "lab") == CONTACTED
 
 
+@pytest.mark.needs("age", "ssh-keygen")
 def test_an_ssh_key_opens_an_archive(job, tmp_path):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "id"], check=True)
     (identity,) = age.read_identities(tmp_path / "id")
@@ -120,6 +127,7 @@ def test_an_ssh_key_opens_an_archive(job, tmp_path):
         assert (archive.manifest.cloud, archive.state) == ("ssh", None)
 
 
+@pytest.mark.needs("age")
 def test_only_compute_and_network_hosts_and_removed_cells_can_be_left_out(nines, job):
     assert restore(nines, job, "--without", "g1", "--removed-cell", "old") == CONTACTED
     assert restore(nines, job, "--without", "c1") == (1, ["DEPLOY-HOST-REQUIRED"])

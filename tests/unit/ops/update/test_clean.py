@@ -1,7 +1,6 @@
 """The removal of old kernels. The machine's real apt plans it, on a package database in a folder."""
 
 import os
-import shutil
 from types import SimpleNamespace
 
 import pytest
@@ -28,7 +27,7 @@ def test_the_running_the_newest_and_a_fallback_stay(installed, running):
         assert len({*same} - {*old}) == (min(2, len(same)) if running in installed else len(same))
 
 
-@pytest.mark.skipif(not shutil.which("apt-get"), reason="needs apt")
+@pytest.mark.needs("apt-get")
 def test_only_kernels_that_nobody_wants_are_purged(tmp_path, monkeypatch):
     images = [f"linux-image-{kernel(patch)}" for patch in range(6)]
     plain, held, manual, needed = images[:4]

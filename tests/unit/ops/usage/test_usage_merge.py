@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import pytest
 from edited_cloud import edited
-from real_prometheus import needs_prometheus, prometheus, scraped
+from real_prometheus import prometheus, scraped
 
 from fournines.errors import NinesError
 from fournines.ops.usage.merge import collect
@@ -15,7 +15,7 @@ from fournines.ops.usage.model import GIB, HOUR, Gap, Usage
 from fournines.ops.usage.period import parse
 from fournines.services.metering.onhost.meter_exporter import Reading, exposition
 
-pytestmark = needs_prometheus
+pytestmark = pytest.mark.needs("prometheus", "promtool")
 WHOLE, COMPLEMENTARY, BLIND, NEW_INTERVAL = (parse(f"2026-03-0{day}T23:30") for day in (1, 2, 3, 4))
 NAME = 'a "b" \\ é'
 AN_HOUR = {"guest_hours": 2, "vcpu_hours": 6, "volume_byte_hours": 10 * GIB, "sent_bytes": 7 * HOUR}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import shutil
 import subprocess
 from dataclasses import replace
 
@@ -132,7 +131,7 @@ def test_requested_optional_probes_are_watched_too() -> None:
     assert caught.value.code == "PROBE-UNKNOWN"
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")
+@pytest.mark.needs("promtool")
 def test_promtool_finds_no_fault_with_the_metrics(metrics: Metrics) -> None:
     metrics.take(Sample(probe="token", seq=0, intended=0, start=0, end=1, ok=False, error="refused"))
     text = generate_latest(metrics.registry)

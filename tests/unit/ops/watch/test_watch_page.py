@@ -48,8 +48,6 @@ run.watch(load("lab"), Api(**json.loads(sys.argv[1])), Listen.parse(sys.argv[2])
 
 @pytest.fixture(scope="module")
 def browser():
-    if not CHROMIUM.exists():
-        pytest.skip("no chromium here: scripts/test installs it as root")
     with sync_playwright() as playwright:
         started = playwright.chromium.launch(
             executable_path=CHROMIUM, args=["--no-sandbox", "--disable-gpu"], timeout=300_000
@@ -75,6 +73,7 @@ def cells(tab, section, probe):
     return [text.strip() for text in tab.locator(f"#{section} [data-probe={probe}] td").all_inner_texts()]
 
 
+@pytest.mark.needs("chromium")
 def test_the_page_shows_hosts_probes_and_budgets(tab, tmp_path):
     history = History(tmp_path, clock := Clock())
     history.add("token", Span(NOON - 1000, NOON, True))
@@ -114,6 +113,7 @@ def test_the_page_shows_hosts_probes_and_budgets(tab, tmp_path):
         assert (requested, errors) == ({url}, [])
 
 
+@pytest.mark.needs("chromium")
 def test_alerts_capacity_and_last_months_sla_report(tab, tmp_path):
     history, midnight = History(tmp_path, clock := Clock()), at("2026-05-10T00:00")
     history.add("token", Span(midnight - 500, midnight + 500, True))
@@ -155,6 +155,7 @@ def test_alerts_capacity_and_last_months_sla_report(tab, tmp_path):
         assert tab.goto(f"{url}report?month=2026-07").status == 400
 
 
+@pytest.mark.needs("chromium")
 def test_an_outage_survives_kill_9_and_the_gap_is_not_observed(tab, keystone, tmp_path):
     @contextlib.contextmanager
     def watching(listen):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -197,7 +196,7 @@ def expected(rule: dict[str, Any], **labels: str) -> str:
     return json.dumps({"exp_labels": rule["labels"] | labels, "exp_annotations": annotations})
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")
+@pytest.mark.needs("promtool")
 def test_promtool_sees_an_outage_fire_and_noise_not(tmp_path: Path) -> None:
     labels = {"cloud": "lab", "service": "keystone", "column": "token"}
     (no_data,) = (rule for rule in parts()[1] if rule["alert"] == "FourninesNotWatched")

@@ -9,7 +9,7 @@ import pytest
 
 from fournines.programs import on_host
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="loop devices need root")
+pytestmark = pytest.mark.needs("root")
 
 UUID = "12345678-1234-1234-1234-123456789abc"
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from edited_cloud import edited
+
 from fournines.model import Cloud
 from fournines.model.resources import File
 from fournines.services import catalogue, services_in
@@ -31,8 +33,8 @@ def test_two_saturated_apis_do_not_exhaust_the_global_limit(cloud: Cloud, vault:
     assert 2 * total + 100 < 20_000
 
 
-def test_every_health_check_follows_the_interval(cloud: Cloud, vault: Vault) -> None:
-    text = configuration(replace(cloud, timers=replace(cloud.timers, api_check_interval=20)), vault)
+def test_every_health_check_follows_the_interval(vault: Vault) -> None:
+    text = configuration(edited("timers.api_check_interval=20"), vault)
     assert {*re.findall(r"default-server inter (\d+)ms", text)} == {"5000", "20000", "100000"}
 
 

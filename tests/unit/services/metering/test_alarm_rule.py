@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 import requests
-from real_prometheus import needs_prometheus, prometheus
+from real_prometheus import prometheus
 
 from fournines.services.metering.onhost.alarm_rule import scoped
 
@@ -32,20 +32,20 @@ def promtool(monkeypatch):
     monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=":")
 
 
-@needs_prometheus
+@pytest.mark.needs("prometheus", "promtool")
 def test_every_selector_gets_the_project():
     both = 'ceilometer_a{project="p"} / ceilometer_b{project="p",x="ceilometer_c"}'
     assert scoped('ceilometer_a/ceilometer_b{x="ceilometer_c"}', "p").split() == both.split()
 
 
 @pytest.mark.parametrize(("query", "project"), [*((each, "p") for each in INVALID), (VALID[0], ""), (VALID[0], 'a"')])
-@needs_prometheus
+@pytest.mark.needs("prometheus", "promtool")
 def test_an_invalid_query_is_refused(query: str, project: str):
     with pytest.raises(ValueError, match=r"PromQL|characters|project"):
         scoped(query, project)
 
 
-@needs_prometheus
+@pytest.mark.needs("prometheus", "promtool")
 def test_a_query_is_neither_an_option_nor_a_file(tmp_path: Path):
     (tmp_path / "arguments").write_text("up")
     assert scoped("--help", "p") == '--help{project="p"}'
@@ -53,7 +53,7 @@ def test_a_query_is_neither_an_option_nor_a_file(tmp_path: Path):
         scoped(f"@{tmp_path}/arguments", "p")
 
 
-@needs_prometheus
+@pytest.mark.needs("prometheus", "promtool")
 def test_other_projects_make_no_difference_to_prometheus(tmp_path: Path):
     """One day has only the project's own samples, and the next has others too. Queries are valid ones, mutated."""
     alone, shared = 1_772_323_200, 1_772_409_600

@@ -52,7 +52,7 @@ sh "$LOOPBACK" remove; { ip address; ip -4 rule; ip -6 rule; } | grep -cF "$OCF_
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
+@pytest.mark.needs("root", "ip")
 @pytest.mark.parametrize(
     ("vip", "prefix", "gateway", "client"),
     [("10.0.5.10", "24", "10.0.5.1", "10.9.9.9"), ("fd00:5::10", "64", "fd00:5::1", "fd09::9")],

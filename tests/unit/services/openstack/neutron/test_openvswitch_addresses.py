@@ -1,6 +1,5 @@
 """Addresses and routes move to a bridge, in a network namespace of the real kernel."""
 
-import os
 import subprocess
 import sys
 
@@ -24,7 +23,7 @@ MOVE = """from fournines.services.openstack.neutron.onhost.openvswitch import li
 move_addresses(links()["port"], "bridge", "203.0.113.11/24")"""
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="creates a network namespace")
+@pytest.mark.needs("root", "ip")
 def test_only_the_device_of_each_route_changes():
     output = subprocess.check_output(["unshare", "--net", "sh", "-ec", SCRIPT, sys.executable, MOVE], text=True)
     before, after = output.split("---\n")
