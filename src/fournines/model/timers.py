@@ -66,7 +66,8 @@ class Timers(BaseModel):
     api_check_fall: Count
     """Consecutive failed health checks before an API server is marked down."""
     api_prompt_timeout: Seconds
-    """Outlier threshold in seconds: an API server with slower health checks is skipped while all others are fast."""
+    """Outlier threshold in seconds: an API server with slower health checks is skipped while all others are fast.
+    An API waits three times as long, and at least 3 s, for each attempt to validate a token."""
     evs_suspect: Seconds
     """Seconds of silence before Galera suspects a member (`evs.suspect_timeout`)."""
     evs_inactive: Seconds

@@ -9,6 +9,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from edited_cloud import edited
 from real_hosts import files
 
 from fournines.services import catalogue
@@ -83,3 +84,9 @@ def test_keystone_loads_the_patch_for_tokens_and_for_s3_keys(cloud, vault):
     script = files(cloud, vault, "c1")["/usr/local/lib/fournines/keystone_public.py"]
     assert "expiring_soon(_tokens.get)" in script
     assert "expiring_soon(_s3.post)" in script
+
+
+@pytest.mark.parametrize(("prompt_s", "timeout_s"), [(0.2, 3), (1, 3), (2.5, 8)])
+def test_a_validation_outlasts_a_keystone_that_counts_as_prompt(vault, prompt_s, timeout_s):
+    cloud = edited(f"timers.api_prompt_timeout={prompt_s}")
+    assert oslo.auth_token(cloud, vault, "neutron")["http_connect_timeout"] == timeout_s

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping
 
 from fournines.model import cells
@@ -153,6 +154,7 @@ def auth_token(cloud: Cloud, vault: Vault, user: str) -> Options:
         "memcache_pool_dead_retry": CACHE_DEAD_S,
         "memcache_pool_socket_timeout": 1,
         "service_token_roles_required": True,
-        "http_connect_timeout": 3,
+        # Also the read timeout. It ends a connection to a dead load balancer, but no slower Keystone validates a token.
+        "http_connect_timeout": math.ceil(3 * max(1, cloud.timers.api_prompt_timeout)),
         "http_request_max_retries": 3,
     }
