@@ -61,6 +61,12 @@ def main(small: str = "100", large: str = "1000") -> None:
         def measure(*words: str) -> Any:
             return json.loads(subprocess.check_output(box.command("python3", "/srv/bench.py", *words)))
 
+        cinder = measure("cinder")["seconds"]
+        row("a volume's increment by Cinder", "-", f"{cinder:.2f} s")
+        index = measure("index")
+        row("restic's start with a full repository's index", "-", f"{index['start_s']:.2f} s")
+        for phase in ("backup", "restore"):
+            row(f"one stream's {phase} of random data", "-", f"{1e-6 / index[f'{phase}_s_per_byte']:.0f} MB/s")
         found: dict[int, Any] = {}
         for count in (int(small), int(large)):
             measure("fill", str(count))
@@ -73,11 +79,8 @@ def main(small: str = "100", large: str = "1000") -> None:
         for phase in ("night", "restore"):
             target = f"{1.2 * int(large) / int(small):.0f}"
             row(f"{phase}: time, {large} / {small}", target, f"{many[phase]['seconds'] / few[phase]['seconds']:.1f}")
-        cinder = measure("cinder")["seconds"]
         ours = few["night"]["seconds"] / int(small)
         row("a volume's increment: ours / Cinder's", "0.5", f"{ours:.2f} s / {cinder:.2f} s = {ours / cinder:.2f}")
-        index = measure("index")
-        row("restic's start with a full repository's index", "-", f"{index['start_s']:.2f} s")
         per_stream = {phase: many[phase]["seconds"] * many[phase]["streams"] / int(large) for phase in many}
         project(per_stream["night"], per_stream["restore"], index)
 

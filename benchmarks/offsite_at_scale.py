@@ -136,7 +136,9 @@ def cinder() -> dict[str, float]:
     with (
         mock.patch("cinder.volume.volume_utils.notify_about_backup_usage"),
         mock.patch.object(objects.Backup, "get_by_id", lambda _, key: done[key]),
-        mock.patch("eventlet.tpool.execute", lambda call, *words: call(*words)),
+        mock.patch("eventlet.tpool.execute", lambda call, *words, **named: call(*words, **named)),
+        # It expects Cinder's own proxy of an image. Nothing is written.
+        mock.patch.object(rbd.RBDVolumeIOWrapper, "close", return_value=None),
     ):
         each_volume(count, create)
         all_volumes()
