@@ -1,4 +1,4 @@
-"""The default lab with rare health checks, for long tests that inject no fault."""
+"""The default lab with rare health checks, for long tests that measure no failover."""
 
 import pytest
 from cloud_files import quiet

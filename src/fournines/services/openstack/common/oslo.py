@@ -154,7 +154,7 @@ def auth_token(cloud: Cloud, vault: Vault, user: str) -> Options:
         "memcache_pool_dead_retry": CACHE_DEAD_S,
         "memcache_pool_socket_timeout": 1,
         "service_token_roles_required": True,
-        # Also the read timeout. It ends a connection to a dead load balancer, but no slower Keystone validates a token.
+        # Also the read timeout: short enough to leave a dead load balancer. A slower Keystone fails every attempt.
         "http_connect_timeout": math.ceil(3 * max(1, cloud.timers.api_prompt_timeout)),
         "http_request_max_retries": 3,
     }
